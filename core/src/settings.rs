@@ -176,8 +176,8 @@ impl Settings {
         self.max_links.saturating_add(UNAUTHENTICATED)
     }
 
-    /// How long a seat still acknowledges heartbeats for an epoch that it has left. No voter of the next suspects an owner
-    /// before those have run out.
+    /// How long a seat still acknowledges heartbeats for an epoch that it has left. No voter of the next suspects an
+    /// owner before those have run out.
     pub(crate) fn overlap(&self) -> Duration {
         self.session_grace.saturating_sub(self.suspend_after)
     }

@@ -1,5 +1,5 @@
-//! How many instructions the core takes for what it does most. They hardly depend on the machine or on what else runs there,
-//! so a change that makes the core slower shows here and not only in benchmarks.
+//! How many instructions the core takes for what it does most. They hardly depend on the machine or on what else runs
+//! there, so a change that makes the core slower shows here and not only in benchmarks.
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 #![cfg(target_os = "linux")]
 
@@ -19,15 +19,16 @@ use virtual_time::World;
 /// Tells the test [`work`] what to do.
 const WORK: &str = "PAXOSKV_TEST_WORK";
 
-/// What is done, and how many instructions one of it may take in all three seats together. Where a change needs more with
-/// good reason, its commit raises the limit; where it needs far fewer, it lowers it.
+/// What is done, and how many instructions one of it may take in all three seats together. Where a change needs more
+/// with good reason, its commit raises the limit; where it needs far fewer, it lowers it.
 const LIMITS: [(&str, u64); 4] =
     [("put", 84_000), ("put with a lease", 136_000), ("get of a leased key", 25_000), ("swap", 135_000)];
 
 /// So many at a time.
 const AT_A_TIME: u64 = 64;
 
-/// Three seats on a clock of their own. On the machine's clock, timers would add the more to a count the busier the machine is.
+/// Three seats on a clock of their own. On the machine's clock, timers would add the more to a count the busier the
+/// machine is.
 fn three() -> (World, [Cluster; 3]) {
     let mut world = World::new();
     let seats = [1, 2, 3].map(|seat| world.seat(seat));

@@ -94,7 +94,7 @@ impl Call {
     async fn decide_bucket(&self, bucket: &Bucket, kind: BucketKind) -> Result<Entry, Error> {
         let (value, name) = match kind {
             BucketKind::Plain => ("plain", self.cluster.random()),
-            BucketKind::Droppable => ("droppable", self.name_of_lease().await?),
+            BucketKind::Droppable => ("droppable", self.new_nonce().await?),
         };
         let request = RequestId(name);
         let leases = match kind {

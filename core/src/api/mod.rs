@@ -23,7 +23,7 @@ mod fallback;
 mod found;
 mod keys;
 mod message;
-mod names;
+mod nonces;
 mod session;
 mod watch;
 mod with_quorum;
@@ -156,7 +156,7 @@ pub(crate) struct Shared {
     commands: mpsc::UnboundedSender<Command>,
     next_call: AtomicU64,
     random: Mutex<Random>,
-    names: names::Names,
+    nonces: nonces::Nonces,
     has_seat: bool,
     lanes: Lanes,
     #[cfg(not(target_family = "wasm"))]
@@ -191,13 +191,13 @@ impl Cluster {
         published: Arc<Published>,
     ) -> (Self, mpsc::UnboundedReceiver<Command>) {
         let (commands, inbox) = mpsc::unbounded();
-        let names = names::Names::new(random.name(), has_seat);
+        let nonces = nonces::Nonces::new(random.name(), has_seat);
         let shared = Shared {
             name,
             commands,
             next_call: AtomicU64::new(0),
             random: Mutex::new(random),
-            names,
+            nonces,
             has_seat,
             lanes: Lanes::default(),
             #[cfg(not(target_family = "wasm"))]

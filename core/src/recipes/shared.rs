@@ -5,8 +5,8 @@
 //! the gate only while it takes a place.
 //!
 //! The lock's own key has a permanent marker. A shared holder takes the first vacant place, with the gate's session. An
-//! exclusive one lists the places that are taken. The token derives from the gate's generation and exceeds all tokens of
-//! the original key.
+//! exclusive one lists the places that are taken. The token derives from the gate's generation and exceeds all tokens
+//! of the original key.
 
 use std::pin::pin;
 
@@ -20,7 +20,7 @@ use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Consistency, Put, Session};
 use crate::rules::Rules;
-use crate::types::{Error, Generation, Grant, Key, Lease, NAMES_LAST, Value};
+use crate::types::{Error, Generation, Grant, Key, Lease, NONCES_LAST, Value};
 use crate::wire::{Op, Turn, Version};
 
 /// A lock that has been requested in shared mode at least once.
@@ -90,10 +90,10 @@ impl Shareable<'_> {
         loop {
             let session = self.tenure.open(self.call).await?;
             let Some(grant) = session.grant() else { continue };
-            // An ordinary name can perish in the queue.
-            let name = if has_waited { self.call.lasting_name() } else { self.call.name_of_lease().await? };
+            // An ordinary nonce can perish in the queue.
+            let nonce = if has_waited { self.call.lasting_nonce() } else { self.call.new_nonce().await? };
             let put =
-                self.put_gate()?.erasable_as(name).bound_to(&session).due(self.call.due).in_turn(Turn::Last);
+                self.put_gate()?.erasable_as(nonce).bound_to(&session).due(self.call.due).in_turn(Turn::Last);
             let started = now();
             self.tenure.enter(self.call).await;
             let gate = match select(
@@ -103,7 +103,7 @@ impl Shareable<'_> {
             .await
             {
                 Either::Left((Ok(None) | Err(Error::LeaseEnded), _))
-                    if now().saturating_sub(started) > NAMES_LAST / 4 =>
+                    if now().saturating_sub(started) > NONCES_LAST / 4 =>
                 {
                     has_waited = true;
                     None

@@ -91,7 +91,8 @@ super::group::group! { $ leases:
     episodes_outlast_heartbeats: EpisodesOutlastHeartbeats,
     /// A seat grants an extension only if it has learned the entry of the heartbeat's own episode.
     ///
-    /// Counterexample: the end of an episode is delayed. The seats grant the next one, the end arrives, and they restart.
+    /// Counterexample: the end of an episode is delayed. The seats grant the next one, the end arrives, and they
+    /// restart.
     grants_match_the_episode: GrantsMatchTheEpisode,
     /// When a link times out, its peer's silence counts from the last frame.
     silence_from_last_frame: SilenceFromLastFrame,

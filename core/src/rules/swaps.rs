@@ -89,7 +89,8 @@ super::group::group! { $ swaps:
     ///
     /// Counterexample: the entry ends, and the abandoned seat gets the put chosen.
     stray_puts_may_win: StrayPutsMayWin,
-    /// A spare revision goes only to a set that was waiting at the offer. The swap may have won before a later one began.
+    /// A spare revision goes only to a set that was waiting at the offer. The swap may have won before a later one
+    /// began.
     passengers_precede_the_swap: PassengersPrecedeTheSwap,
     /// A seat that has not learned the version that a swap expects reads the key before it answers.
     read_when_behind: ReadWhenBehind,

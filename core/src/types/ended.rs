@@ -19,13 +19,13 @@ const BITS: u32 = 10;
 /// The highest index in a page.
 const LAST: usize = (1 << BITS) - 1;
 
-/// The start of every *perishable* name: one whose lease a compaction may end if no entry has it.
+/// The start of every *perishable* nonce: one whose lease a compaction may end if no entry has it.
 pub(super) const PERISHABLE: [u8; 3] = *b"pkv";
 
-/// The shortest time for which a perishable name can wait for its first entry.
-pub(crate) const NAMES_LAST: Duration = Duration::from_secs(60);
+/// The shortest time for which a perishable nonce can wait for its first entry.
+pub(crate) const NONCES_LAST: Duration = Duration::from_secs(60);
 
-/// The first of an issuer's perishable names. The low 32 bits count. A node's own are above those for observers.
+/// The first of an issuer's perishable nonces. The low 32 bits count. A node's own are above those for observers.
 pub(crate) fn first_perishable(mut random: [u8; 16], is_own: bool) -> u128 {
     random[..3].copy_from_slice(&PERISHABLE);
     random[3] = random[3] >> 1 | u8::from(is_own) << 7;
@@ -85,7 +85,7 @@ pub(crate) struct Span {
 }
 
 impl Span {
-    /// The highest level. Four of its pages cover all names of an issuer.
+    /// The highest level. Four of its pages cover all nonces of an issuer.
     pub(crate) const TOP: u32 = 2;
 
     /// Returns `None` if the key is not that of a page.
@@ -125,7 +125,7 @@ impl Span {
     /// For latches, the TTL sessions whose first claims have them.
     pub(crate) fn openers(&self) -> Option<Self> {
         let Lease::Latch { nonce } = self.first else { return None };
-        Some(Self { first: SessionId::named(nonce, true).lease(), level: self.level })
+        Some(Self { first: SessionId::of_nonce(nonce, true).lease(), level: self.level })
     }
 }
 

@@ -32,7 +32,7 @@ pub(crate) use barrier::{BARRIER_OPEN, BARRIERS};
 pub use call::CallId;
 pub use counters::Counters;
 pub(crate) use ended::{
-    ENDED, Ended, NAMES_LAST, Span, first_perishable, is_page, page_key, page_of, page_on,
+    ENDED, Ended, NONCES_LAST, Span, first_perishable, is_page, page_key, page_of, page_on,
 };
 pub use error::{Effect, Error};
 pub use health::{Comparison, Health};

@@ -59,11 +59,11 @@ impl SessionId {
     /// Set in the number of a TTL session that was opened for a claim.
     pub(crate) const FOR_CLAIM: u64 = 1 << 32;
 
-    /// The TTL session with this name. Consecutive names share pages of ended leases.
-    pub(crate) fn named(name: [u8; 16], is_for_claim: bool) -> Self {
-        let name = u128::from_be_bytes(name);
-        let node = NodeId((name & !u128::from(u32::MAX)).to_be_bytes());
-        let n = u64::from(name as u32) | if is_for_claim { Self::FOR_CLAIM } else { 0 };
+    /// The TTL session with this nonce. Consecutive nonces share pages of ended leases.
+    pub(crate) fn of_nonce(nonce: [u8; 16], is_for_claim: bool) -> Self {
+        let nonce = u128::from_be_bytes(nonce);
+        let node = NodeId((nonce & !u128::from(u32::MAX)).to_be_bytes());
+        let n = u64::from(nonce as u32) | if is_for_claim { Self::FOR_CLAIM } else { 0 };
         Self { incarnation: Incarnation { node, boot: Self::TTL_BOOT }, n }
     }
 

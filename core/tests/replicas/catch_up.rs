@@ -66,8 +66,8 @@ fn what_was_missed_is_fetched_bit_by_bit() {
     assert!(world.longest.as_millis() < 3_000, "{:?}", world.longest);
 }
 
-/// 400 kB that are sent at once to a seat that comes back: if that were one frame, over a slow link nothing would arrive
-/// for as long as that takes.
+/// 400 kB that are sent at once to a seat that comes back: if that were one frame, over a slow link nothing would
+/// arrive for as long as that takes.
 #[test]
 fn what_is_sent_at_once_is_in_frames_of_a_bounded_size() {
     let mut world = World::new();

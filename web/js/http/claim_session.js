@@ -12,7 +12,7 @@ import { renew } from "./session.js";
  * @typedef {import("./nodes.js").Nodes} Nodes
  * @typedef {import("./expiry.js").Moment} Moment
  * @typedef {{ id: string, ttl: number, sent: Moment }} Opened `sent`: when the last successful renewal was sent.
- * @typedef {{ token: number, session: string, ttl_ms: number, sent?: Moment }} Grant With `sent` if it is `request=own`.
+ * @typedef {{ token: number, session: string, ttl_ms: number, sent?: Moment }} Grant `sent`: only for `request=own`.
  * @typedef {(parameters?: Record<string, string>) => Promise<Grant>} Send
  */
 

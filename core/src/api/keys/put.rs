@@ -172,14 +172,15 @@ impl Put {
         self
     }
 
-    /// Makes the entry erasable through a latch whose name is known, so that the put does not wait for one.
-    pub(crate) fn erasable_as(mut self, name: [u8; 16]) -> Self {
-        self.request = Some(Arc::new(OnceLock::from(RequestId(name))));
+    /// Makes the entry erasable through a latch whose nonce is known, so that the put does not wait for one.
+    pub(crate) fn erasable_as(mut self, nonce: [u8; 16]) -> Self {
+        self.request = Some(Arc::new(OnceLock::from(RequestId(nonce))));
         self.erasable()
     }
 
     /// Fails, without any effect, if a parent is vacant or a session has ended. After a later
-    /// [`Error::LeaseEnded`], the value may have been visible. For the HTTP API and the CLI, which report the two apart.
+    /// [`Error::LeaseEnded`], the value may have been visible. For the HTTP API and the CLI, which report the two
+    /// apart.
     #[doc(hidden)]
     pub async fn check_leases(mut self) -> Result<Self, Error> {
         let call = self.caller.clone().begin();
@@ -222,10 +223,10 @@ impl Put {
             self.request.as_ref().is_none_or(|id| Arc::strong_count(id) == 1 && id.get().is_none());
         let request = match &self.request {
             // A clone can run at any later time.
-            Some(shared) if !is_unique => *shared.get_or_init(|| RequestId(call.lasting_name())),
+            Some(shared) if !is_unique => *shared.get_or_init(|| RequestId(call.lasting_nonce())),
             Some(shared) => {
-                let name = call.name_of_lease().await?;
-                *shared.get_or_init(|| RequestId(name))
+                let nonce = call.new_nonce().await?;
+                *shared.get_or_init(|| RequestId(nonce))
             }
             None => call.cluster.new_request(),
         };

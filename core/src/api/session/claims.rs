@@ -32,7 +32,7 @@ impl Session {
         let latch = match latch {
             Some(latch) => latch,
             // No intent has the latch while the request waits.
-            None if !self.id.has_ttl() => Lease::Latch { nonce: call.lasting_name() },
+            None if !self.id.has_ttl() => Lease::Latch { nonce: call.lasting_nonce() },
             None => call.new_latch(self.scopes.last().map(|outer| &outer.latch)).await?,
         };
         self.until_active(call).await?;

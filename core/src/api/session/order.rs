@@ -1,6 +1,6 @@
 //! Makes a node's requests for one claim reach its queue in the order of their calls.
 //!
-//! Before it queues, a request may open a session, fetch a name or announce an intent, each of which takes a different
+//! Before it queues, a request may open a session, fetch a nonce or announce an intent, each of which takes a different
 //! time. If an exclusive request overtook a shared one, a holder that waits for the latter would never finish.
 
 use std::future::poll_fn;

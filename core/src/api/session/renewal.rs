@@ -52,7 +52,7 @@ impl Renewal {
         }
         check_size("label", label.as_ref().map_or(0, |label| label.cbor().len()), MAX_LABEL)?;
         loop {
-            let id = SessionId::named(call.name_of_lease().await?, purpose == Purpose::Claim);
+            let id = SessionId::of_nonce(call.new_nonce().await?, purpose == Purpose::Claim);
             let sent = call.cluster.shared.published.moment();
             let entry = id.state_entry(ttl, label.clone(), call.cluster.new_request());
             match call.run(Op::Put { id: id.state_key(), entry, within: None, turn: None }).await {
@@ -68,7 +68,7 @@ impl Renewal {
                         renewed => return renewed.map_err(|error| error.with_effect(Effect::None)),
                     }
                 }
-                Ok(Outcome::Value { .. }) | Err(Error::LeaseEnded) => call.change_names(),
+                Ok(Outcome::Value { .. }) | Err(Error::LeaseEnded) => call.change_nonces(),
                 Ok(other) => return Err(unexpected(&other)),
                 // Nobody knows the session's ID, so it can only expire.
                 Err(error) => return Err(error.with_effect(Effect::None)),

@@ -55,8 +55,8 @@ pub(crate) struct Requests {
     uploads: u64,
     pub(crate) scans: Scans,
     pub(crate) clock: QuorumClock,
-    /// The next name for an observer's lease.
-    next_name: Option<u128>,
+    /// The next nonce for an observer's lease.
+    next_nonce: Option<u128>,
 }
 
 /// What a request waits for.
@@ -242,7 +242,7 @@ impl Requests {
                 Ok(Action::Walk(bucket, String::new(), Start::Range { keys: first..=last, syncs }))
             }
             Op::Attached { session, after } => Ok(Action::Scan(session, after)),
-            Op::Names { count } => Err(Box::new(self.issue_names(cx, count))),
+            Op::Names { count } => Err(Box::new(self.issue_nonces(cx, count))),
             Op::Clock {} => Ok(Action::Clock),
             Op::Backup { number: None, .. } => Ok(Action::Backup),
             // `dispatch` answers some of these, and the others are only for this node's own handle.
@@ -269,9 +269,9 @@ impl Requests {
     }
 
     /// Each start has a random prefix, so nothing is stored.
-    fn issue_names(&mut self, cx: &mut Context, count: u32) -> Outcome {
-        let first = self.next_name.unwrap_or_else(|| first_perishable(cx.random.name(), false));
-        self.next_name = Some(first.wrapping_add(count.into()));
+    fn issue_nonces(&mut self, cx: &mut Context, count: u32) -> Outcome {
+        let first = self.next_nonce.unwrap_or_else(|| first_perishable(cx.random.name(), false));
+        self.next_nonce = Some(first.wrapping_add(count.into()));
         Outcome::Names { first: first.to_be_bytes() }
     }
 

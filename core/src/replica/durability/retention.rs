@@ -10,7 +10,7 @@ use crate::replica::registers::Table;
 use crate::replica::runtime::{Context, Timer};
 use crate::sorted::Gather;
 use crate::storage::Record;
-use crate::types::{Epoch, NAMES_LAST, StoreId};
+use crate::types::{Epoch, NONCES_LAST, StoreId};
 
 /// The most rows that one step visits. Requests wait while it runs.
 const STEP: usize = 512;
@@ -32,9 +32,9 @@ pub(crate) struct Retention {
     /// The pass has yet to visit the change numbers after `visited`, up to `last`.
     visited: u64,
     last: u64,
-    /// Names that were issued before this change number are too old for a first entry.
+    /// Nonces that were issued before this change number are too old for a first entry.
     perished: u64,
-    /// Its next value and when that applies, if the retention is shorter than [`NAMES_LAST`].
+    /// Its next value and when that applies, if the retention is shorter than [`NONCES_LAST`].
     perishing: (u64, Duration),
 }
 
@@ -79,10 +79,10 @@ impl Retention {
             (self.visited, self.last) = (0, stored.mark);
             (stored.mark, stored.marked_ms) = (table.journal.last_batched(), cx.unix_ms());
             (self.due, self.is_dirty) = (Some(cx.after(retention)), true);
-            if retention >= NAMES_LAST {
+            if retention >= NONCES_LAST {
                 self.perished = self.last;
             } else if cx.now >= self.perishing.1 {
-                (self.perished, self.perishing) = (self.perishing.0, (stored.mark, cx.after(NAMES_LAST)));
+                (self.perished, self.perishing) = (self.perishing.0, (stored.mark, cx.after(NONCES_LAST)));
             }
             table.spent.clear();
         }

@@ -173,7 +173,8 @@ pub(crate) fn grant(
     Granted { incarnation, number, extension: level.extension() }
 }
 
-/// Every extension that this seat, or a seat of an earlier epoch, may have granted, and on which an owner may still rely.
+/// Every extension that this seat, or a seat of an earlier epoch, may have granted, and on which an owner may still
+/// rely.
 pub(super) fn recorded(records: &Records) -> impl Iterator<Item = (Incarnation, Duration)> {
     let keys = records.keys_from(key(encode(&0u64))).take_while(|(id, _)| id.is_in(BUCKET));
     keys.filter_map(|(id, slot)| {

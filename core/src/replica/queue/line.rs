@@ -192,7 +192,8 @@ impl Line {
         Arrival { before, time: self.last_time }
     }
 
-    /// Decides which requests are held, and gives the turn to a loser that is not. Returns what to tell the other seats.
+    /// Decides which requests are held, and gives the turn to a loser that is not. Returns what to tell the other
+    /// seats.
     pub(crate) fn review(
         &mut self,
         cx: &Context,

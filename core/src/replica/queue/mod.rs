@@ -1,14 +1,15 @@
 //! The order in which requests get a busy key or a lock, across seats (`docs/internals/protocol.md#the-queue`).
 //!
-//! This is policy. It sees requests only as [`Wish`]es, and its only power is to *hold* one for a limited time. It has no
-//! access to the acceptor, the outbox or the events, so it cannot vote, decide or answer. Seats need not agree on the
-//! order, and a lost announcement costs only time.
+//! This is policy. It sees requests only as [`Wish`]es, and its only power is to *hold* one for a limited time. It has
+//! no access to the acceptor, the outbox or the events, so it cannot vote, decide or answer. Seats need not agree on
+//! the order, and a lost announcement costs only time.
 //!
 //! 1. A request that meets rivals gets an **arrival** at its seat, which is its place in the queue. The place ends with
 //!    the request.
 //! 2. Each seat announces its oldest place. It holds a swap while an older swap waits at any seat, and a put while any
 //!    older request does. Reads, and entries that other seats forward, are never held.
-//! 3. A swap that has lost is held too, so that its client computes one value per try. When it is the oldest it gets its
+//! 3. A swap that has lost is held too, so that its client computes one value per try. When it is the oldest it gets
+//! its
 //!    answer and the **turn**: its place lasts until the client's next try, or until the turn expires.
 //! 4. A seat yields to another for a few round trips beyond the announced turn, and then forgets that place. It
 //!    does so too if it has no request of its own.

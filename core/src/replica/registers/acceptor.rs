@@ -84,8 +84,8 @@ impl AcceptorHandler<'_> {
         if revision > 0 && !record.held().knows(generation, revision - 1) && rules.learn_before_next_vote() {
             return query.from.reply(self.cx, Message::Fetch { registers: vec![query.register] });
         }
-        // So each chosen revision precedes the end of its entry. This seat has checked its own proposals in round 0, and
-        // has to record that the round is used.
+        // So each chosen revision precedes the end of its entry. This seat has checked its own proposals in round 0,
+        // and has to record that the round is used.
         let flagged = !self.table.records.flagged(rules, &entry.leases).is_empty();
         if revision > 0
             && flagged

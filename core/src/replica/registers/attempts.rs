@@ -430,8 +430,8 @@ impl Attempts {
         }
     }
 
-    /// Stops waiting for the ends of leases that neither a request nor the key's own entry names any more, however those
-    /// requests have left. A busy key's attempt never ends, and would otherwise pin a record for each of them.
+    /// Stops waiting for the ends of leases that neither a request nor the key's own entry names any more, however
+    /// those requests have left. A busy key's attempt never ends, and would otherwise pin a record for each of them.
     ///
     /// A surplus of a quarter is tolerated, so that the searches cost each request the same in a queue of any length.
     pub(super) fn release_unused_ends(&mut self, records: &mut Records, slot: Slot) {

@@ -1,4 +1,5 @@
-//! The outcome of a write whose generation has ended before its seat learned it (`docs/internals/protocol.md#inquiries`).
+//! The outcome of a write whose generation has ended before its seat learned it
+//! (`docs/internals/protocol.md#inquiries`).
 //!
 //! Acceptors drop their votes with a generation, so a quorum cannot always tell. The seat then asks *all* seats. Their
 //! replies count only in the **term** in which the write was sent: while the seats and the links to all of them last,

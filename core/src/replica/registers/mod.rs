@@ -22,7 +22,8 @@
 //! | [`ProposerHandler`] | Decides an attempt's next step, and sends its queries |
 //! | [`ReplyHandler`] | Counts the acceptors' replies |
 //!
-//! [`inquiry`] settles the writes whose entries have ended. [`queueing`] is the only link to the policy that orders requests.
+//! [`inquiry`] settles the writes whose entries have ended. [`queueing`] is the only link to the policy that orders
+//! requests.
 
 mod acceptor;
 mod admission;

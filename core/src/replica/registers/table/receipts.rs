@@ -40,8 +40,8 @@ impl Records {
         self.horizon_in(&Horizon::row(None)).min(over).max(self.horizon_in(&Horizon::row(Some(&register.id))))
     }
 
-    /// A horizon that covers the receipts which this store itself has dropped for a key's last generation below the floor.
-    /// That of the compacted keys is not needed if the key's record has lasted since then.
+    /// A horizon that covers the receipts which this store itself has dropped for a key's last generation below the
+    /// floor. That of the compacted keys is not needed if the key's record has lasted since then.
     pub(crate) fn own_horizon(&self, id: &KeyId) -> Option<Horizon> {
         let has_lasted = self.survivors.contains(self.find(id)?);
         has_lasted.then(|| self.horizon_in(&Horizon::row(Some(id))).unwrap_or_default())

@@ -420,8 +420,8 @@ impl Records {
         Some(record.held.to_acceptor())
     }
 
-    /// Whether nothing that is ever chosen for a key can matter: all its entries have a lease that has ended, or it is a
-    /// slot of an open barrier. Its vacant row then needs no floor.
+    /// Whether nothing that is ever chosen for a key can matter: all its entries have a lease that has ended, or it is
+    /// a slot of an open barrier. Its vacant row then needs no floor.
     pub(crate) fn is_obsolete(&self, id: &KeyId) -> bool {
         id.own_lease().is_some_and(|lease| self.has_ended(&lease))
             || id.barrier().is_some_and(|opened| self.learned_once(&opened).is_some())

@@ -11,9 +11,9 @@
 //! 3. A store sets their upper bits in the batch in which it learns that roster, and drops the pages later. Every voter
 //!    of a later epoch has those bits, if only by catching up, so a late put gets `LeaseEnded`.
 //!
-//! Unless it is full, a page needs **perishable** names, which a prefix marks. Observers discard unused ones after 30 s
-//! or without a quorum. Names that may wait longer for an entry have no such prefix: those of older releases, of cloned
-//! puts, and of sessions without a TTL and their claims.
+//! Unless it is full, a page needs **perishable** nonces, which a prefix marks. Observers discard unused ones after 30
+//! s or without a quorum. Nonces that may wait longer for an entry have no such prefix: those of older releases, of
+//! cloned puts, and of sessions without a TTL and their claims.
 //!
 //! The roster also repeats the floor, and names the epoch since which all rosters have had the same seats. It
 //! **covers** those: a store in any of their epochs skips to it, and drops its votes for them. After the retention time
@@ -81,7 +81,7 @@ impl Records {
 }
 
 impl Table {
-    /// Drops an old row if another covers it, or notes a page as spent. Names from before change number `perished` are
+    /// Drops an old row if another covers it, or notes a page as spent. Nonces from before change number `perished` are
     /// too old for a first entry.
     pub(crate) fn retire(&mut self, cx: &Context, row: &KeyId, perished: u64, voted_in: Epoch) {
         if let Some(epoch) = Bootstrap::ends_epoch(row) {
@@ -101,7 +101,7 @@ impl Table {
         self.spent.extend(is_spent.then(|| row.clone()));
     }
 
-    /// The issuer's next page. All names in `span` were issued before its last change.
+    /// The issuer's next page. All nonces in `span` were issued before its last change.
     fn next_page(&self, span: &Span) -> Option<&KeyRecord> {
         let leases = span.leases();
         for (id, slot) in self.records.keys_from(page_of(leases.end()).0) {

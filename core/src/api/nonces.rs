@@ -1,0 +1,129 @@
+//! The nonces of latches, deadlines and TTL sessions (`docs/internals/protocol.md#ended-leases`).
+//!
+//! Stores record ended leases in pages of consecutive nonces. An observer may end only a few leases in its life, so it
+//! takes its first nonces from a seat, and shares that seat's pages with other observers.
+//!
+//! It takes 512 nonces in this way, in blocks that double in size. Each block costs a round trip. Nonces only have to
+//! be unique, so a seat counts from a random prefix at each start. An observer uses a prefix of its own if a nested
+//! claim needs a higher latch.
+
+use std::ops::Range;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use super::call::{Call, unexpected};
+use crate::driver::Published;
+use crate::timer::Moment;
+use crate::types::{Error, Lease, NONCES_LAST, first_perishable};
+use crate::wire::{Op, Outcome};
+
+/// An observer that has used this many nonces fills pages of its own.
+const FROM_SEATS: u32 = 512;
+
+/// See the [module](self).
+pub(super) struct Nonces(Mutex<Supply>);
+
+struct Supply {
+    /// The next of this node's own perishable nonces.
+    own: u128,
+    /// The next of its nonces that never perish. They have the highest bit set, so they are above all others.
+    lasting: u128,
+    /// The unused nonces from a seat.
+    block: Range<u128>,
+    /// When they become too old to use.
+    expires: Moment,
+    /// The number of nonces from seats that have been used.
+    used: u32,
+    /// The size of the next request. Only one request at a time is for more than one nonce.
+    count: u32,
+}
+
+impl Nonces {
+    pub(super) fn new(random: [u8; 16], has_seat: bool) -> Self {
+        // The low 32 bits are a counter. The random prefix keeps this node's nonces distinct from other nodes'.
+        let lasting = u128::from_be_bytes(random) & !u128::from(u32::MAX) | 1 << 127;
+        Self(Mutex::new(Supply {
+            own: first_perishable(random, true),
+            lasting,
+            block: 0..0,
+            expires: Moment::default(),
+            used: if has_seat { FROM_SEATS } else { 0 },
+            count: 1,
+        }))
+    }
+
+    fn supply(&self) -> MutexGuard<'_, Supply> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Supply {
+    fn take_own(&mut self) -> u128 {
+        self.own = self.own.wrapping_add(1);
+        self.own.wrapping_sub(1)
+    }
+
+    /// Returns a nonce, or else how many to request.
+    fn take(&mut self, published: &Published) -> Result<u128, u32> {
+        if self.used >= FROM_SEATS {
+            return Ok(self.take_own());
+        }
+        self.used += 1;
+        // A call that starts without a quorum may wait for longer than its nonce would last.
+        if published.lacks_quorum() || !published.moment().is_before(self.expires) {
+            self.block = 0..0;
+        }
+        self.block.next().ok_or_else(|| std::mem::replace(&mut self.count, 1))
+    }
+
+    /// Returns the first nonce of a new block, and keeps the others.
+    fn refill(&mut self, first: u128, count: u32, asked: Moment) -> u128 {
+        if count > 1 {
+            self.expires = asked.after(NONCES_LAST / 2);
+            self.block = first.saturating_add(1)..first.saturating_add(count.into());
+        }
+        self.count = self.used;
+        first
+    }
+}
+
+impl Call {
+    /// Returns a nonce that no other lease has. Its lease may end unless an entry has it soon.
+    pub(crate) async fn new_nonce(&self) -> Result<[u8; 16], Error> {
+        let nonces = &self.cluster.shared.nonces;
+        let now = self.cluster.shared.published.moment();
+        let taken = nonces.supply().take(&self.cluster.shared.published);
+        let nonce = match taken {
+            Ok(nonce) => nonce,
+            // Boxed to keep the future of every put small.
+            Err(count) => match Box::pin(self.run(Op::Names { count })).await? {
+                Outcome::Names { first } => nonces.supply().refill(u128::from_be_bytes(first), count, now),
+                other => return Err(unexpected(&other)),
+            },
+        };
+        Ok(nonce.to_be_bytes())
+    }
+
+    /// Returns a nonce that can wait for its entry indefinitely. Stores keep its page until all leases on it have
+    /// ended.
+    pub(crate) fn lasting_nonce(&self) -> [u8; 16] {
+        let mut supply = self.cluster.shared.nonces.supply();
+        supply.lasting = supply.lasting.wrapping_add(1);
+        supply.lasting.wrapping_sub(1).to_be_bytes()
+    }
+
+    /// Moves to a new prefix. Ending a made-up session ID can make an issuer's next nonces look old, and so perish.
+    pub(super) fn change_nonces(&self) {
+        let own = first_perishable(self.cluster.random(), true);
+        let mut supply = self.cluster.shared.nonces.supply();
+        (supply.own, supply.used) = (own, FROM_SEATS);
+    }
+
+    /// Returns a new latch that sorts after `outer`, because the highest latch of an entry is taken for its claim's.
+    pub(crate) async fn new_latch(&self, outer: Option<&Lease>) -> Result<Lease, Error> {
+        let latch = Lease::Latch { nonce: self.new_nonce().await? };
+        if Some(&latch) > outer {
+            return Ok(latch);
+        }
+        Ok(Lease::Latch { nonce: self.lasting_nonce() })
+    }
+}
