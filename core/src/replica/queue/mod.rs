@@ -9,8 +9,7 @@
 //! 2. Each seat announces its oldest place. It holds a swap while an older swap waits at any seat, and a put while any
 //!    older request does. Reads, and entries that other seats forward, are never held.
 //! 3. A swap that has lost is held too, so that its client computes one value per try. When it is the oldest it gets
-//! its
-//!    answer and the **turn**: its place lasts until the client's next try, or until the turn expires.
+//!    its answer and the **turn**: its place lasts until the client's next try, or until the turn expires.
 //! 4. A seat yields to another for a few round trips beyond the announced turn, and then forgets that place. It
 //!    does so too if it has no request of its own.
 

@@ -11,8 +11,8 @@
 //! 3. A store sets their upper bits in the batch in which it learns that roster, and drops the pages later. Every voter
 //!    of a later epoch has those bits, if only by catching up, so a late put gets `LeaseEnded`.
 //!
-//! Unless it is full, a page needs **perishable** nonces, which a prefix marks. Observers discard unused ones after 30
-//! s or without a quorum. Nonces that may wait longer for an entry have no such prefix: those of older releases, of
+//! Unless it is full, a page needs **perishable** nonces, which a prefix marks. Observers discard unused ones after
+//! 30 s or without a quorum. Nonces that may wait longer for an entry have no such prefix: those of older releases, of
 //! cloned puts, and of sessions without a TTL and their claims.
 //!
 //! The roster also repeats the floor, and names the epoch since which all rosters have had the same seats. It
