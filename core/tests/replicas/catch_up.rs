@@ -97,5 +97,5 @@ fn a_busy_seat_pulls_short_lists_between_pings() {
     });
     let pages: Vec<usize> = pages.collect();
     assert_eq!(pages.iter().sum::<usize>(), 6 * 1_200, "each seat lists each key once to both others");
-    assert!(pages.len() <= 6 * 2 && pages.iter().all(|items| *items <= 1_024), "{pages:?}");
+    assert!(pages.len() <= 6 * 3 && pages.iter().all(|items| *items <= 512), "{pages:?}");
 }

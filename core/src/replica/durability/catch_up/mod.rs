@@ -5,7 +5,7 @@
 //! it in one case: a restarted home seat must catch up before it uses round 0 (`round_zero`). In all other cases a seat
 //! asks a quorum for what it has not learned.
 //!
-//! Numbers are announced once durable, and never reused. A busy seat also pulls after every 1,024 changes of its own,
+//! Numbers are announced once durable, and never reused. A busy seat also pulls after every 512 changes of its own,
 //! so that no long list delays its requests.
 //!
 //! A key that changes moves to a later page, so a seat has caught up only at the end of the list. Pages wait for
@@ -24,7 +24,7 @@ use crate::wire::{Claim, Decision, Message};
 
 /// A seat also pulls after this many changes of its own. The list of a whole ping interval would delay requests, and
 /// its keys would have left the CPU's cache. A shorter one would name a busy key and its receipt for each swap.
-const PULL_EVERY: u64 = 1_024;
+const PULL_EVERY: u64 = 512;
 
 /// How long a seat counts as under load after such a pull.
 const LOADED_FOR: Duration = Duration::from_secs(2);
