@@ -144,6 +144,7 @@ const BY_STEPS: &[&str] = &[
     "home_relays_decisions",
     "finish_for_slow_seats",
     "isolated_seats_wait",
+    "votes_follow_the_request",
     "rivals_get_a_round_trip",
     "receipts_only_rise",
     "catch_up_with_receipts",

@@ -63,6 +63,10 @@ super::group::group! { $ routing:
     finish_for_slow_seats: FinishForSlowSeats,
     /// An isolated seat gives an observer time to cancel its request before it starts a ballot.
     isolated_seats_wait: IsolatedSeatsWait,
+    /// Votes show a loss only to the swaps that arrived before the Accept was sent.
+    ///
+    /// Counterexample: the next revision is chosen meanwhile, and a later swap is told of the one before.
+    votes_follow_the_request: VotesFollowTheRequest,
     /// An outbid proposer waits until its rival's Accept can have arrived.
     rivals_get_a_round_trip: RivalsGetARoundTrip,
 }

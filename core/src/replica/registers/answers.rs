@@ -7,7 +7,7 @@
 //!    gets for which a quorum was still in a generation that is now over.
 
 use super::admission::Admission;
-use super::attempt::{Attempt, Goal, Pending, Stage, retain};
+use super::attempt::{Attempt, Goal, Pending, Stage, Votes, retain};
 use super::passengers;
 use super::swap::{Fate, Swap};
 use super::table::{KeyRecord, Records};
@@ -55,7 +55,7 @@ pub(super) fn answer_from_store(
     }
 }
 
-/// Gives the learned entry to the updates that have lost, once it is their turn.
+/// Gives the learned entry to the updates that have lost, and the swaps that [`Votes`] show to have, in their turn.
 pub(super) fn answer_with_hints(cx: &mut Context, record: &KeyRecord, attempt: &mut Attempt) {
     let generation = attempt.generation;
     let Some(entry) = record.held().learned(generation).filter(|entry| entry.is_mutable()) else { return };
@@ -64,6 +64,7 @@ pub(super) fn answer_with_hints(cx: &mut Context, record: &KeyRecord, attempt: &
         let is_answered = !pending.place.is_held()
             && pending.swap().is_some_and(|swap| {
                 swap.expected.generation == generation && swap.takes_hint(cx.rules, entry)
+                    || pending.votes == Votes::ChoseRival(entry.version_in(generation))
             });
         if is_answered {
             let outcome = match offer.zip(pending.swap()) {

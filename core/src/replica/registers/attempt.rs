@@ -19,7 +19,7 @@ use crate::transport::LinkId;
 use crate::types::{
     Entry, Generation, Horizon, KeyId, KeyVersion, Lease, Register, RequestId, Round, Seats, SwapId, Value,
 };
-use crate::wire::{Message, Turn};
+use crate::wire::{Message, SwapKind, Turn};
 
 /// The operation that a request performs on a key.
 #[derive(Clone, Debug, Hash)]
@@ -61,6 +61,17 @@ impl Goal {
     }
 }
 
+/// What the votes of this seat's ballots tell a request. A loser that needs no read saves a round trip beside a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Votes {
+    /// They may have been cast before it arrived.
+    Earlier,
+    /// An Accept was sent after it arrived.
+    Later,
+    /// They chose this version instead of its swap. No voter had learned it, so none had voted for the next.
+    ChoseRival(KeyVersion),
+}
+
 /// A request that waits for a key.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Pending {
@@ -73,6 +84,7 @@ pub(crate) struct Pending {
     pub(super) fresh_from: Option<u64>,
     /// For a get: a generation in which a quorum still was after it arrived.
     pub(super) read_in: Option<Generation>,
+    pub(super) votes: Votes,
     pub(super) admission: Admission,
     pub(super) sent: Option<Box<Sent>>,
     pub(super) place: Place,
@@ -337,6 +349,25 @@ impl Attempt {
         for pending in self.pending.iter_mut().filter(|pending| pending.joined < self.query) {
             let earlier = pending.fresh_from.filter(|_| rules.later_revisions_answer());
             pending.fresh_from = Some(earlier.map_or(revision, |earlier| earlier.min(revision)));
+        }
+    }
+
+    /// Records that a quorum has voted for `entry` and flagged no lease.
+    pub(super) fn record_losers(&mut self, rules: Rules, entry: &Entry) {
+        let generation = self.generation;
+        let has_lost = |swap: &Swap| {
+            swap.kind == SwapKind::Plain
+                && swap.expected.next() == entry.first_version_in(generation)
+                && swap.request != entry.writer()
+        };
+        for pending in self.pending.iter_mut().filter(|pending| pending.swap().is_some_and(has_lost)) {
+            // A local loser would swap again before a rival seat has the decision, and prolong their duel.
+            if matches!(pending.origin, Origin::Observer(..))
+                && (pending.votes == Votes::Later || !rules.votes_follow_the_request())
+                && !entry.is_tombstone()
+            {
+                pending.votes = Votes::ChoseRival(entry.version_in(generation));
+            }
         }
     }
 

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::admission::{Admission, InFlight};
-use super::attempt::{Attempt, Goal, Pending, Stage, retain};
+use super::attempt::{Attempt, Goal, Pending, Stage, Votes, retain};
 use super::end_waiters::EndWaiters;
 use super::expected;
 use super::table::Records;
@@ -186,6 +186,7 @@ impl Attempts {
             joined: cx.query,
             fresh_from: None,
             read_in: None,
+            votes: Votes::Earlier,
             admission,
             sent: None,
             place: Place::default(),

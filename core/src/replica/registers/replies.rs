@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::answers::{answer_absent, answer_from_quorum};
-use super::attempt::{Attempt, Pending, Stage, retain};
+use super::attempt::{Attempt, Pending, Stage, Votes, retain};
 use super::attempts::Attempts;
 use super::expected;
 use super::fences::Fences;
@@ -71,6 +71,9 @@ impl ReplyHandler<'_> {
             Step::Accept(entry) => {
                 let (electorate, records, id) = (self.electorate, &self.table.records, record.id());
                 Inquirer { cx: self.cx, electorate, records, id, term }.record_sent(attempt, &entry);
+                for pending in attempt.pending.iter_mut().filter(|pending| pending.votes == Votes::Earlier) {
+                    pending.votes = Votes::Later;
+                }
                 let query = QueryId { number, ..reply.query };
                 let register = Register { id: record.id().clone(), generation };
                 broadcast(self.cx, self.electorate, Message::Accept { query, register, ballot, entry });
@@ -122,6 +125,7 @@ impl ReplyHandler<'_> {
         attempt.forwarders = Seats::default();
         if in_force {
             attempt.record_win(generation, entry.writer());
+            attempt.record_losers(self.cx.rules, &entry);
             // Queued puts need no further read to know that they must wait.
             attempt.in_force = reply.query.number;
         }

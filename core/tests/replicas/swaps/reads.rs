@@ -147,3 +147,18 @@ fn flagged_votes_answer_no_get() {
     let outcome = outcome_within(&mut start_distant_ballot(world, retry(0, 1)), get(&key_at(1)), 3_000);
     assert!(matches!(outcome, Some(Outcome::Absent { .. })), "{outcome:?}");
 }
+
+#[test]
+fn a_ballot_answers_the_swap_that_loses_to_it() {
+    assert_eq!(found_within(&mut with_distant_ballot(World::default()), retry(0, 9), 400), Some(1));
+}
+
+#[test]
+fn votes_do_not_answer_a_later_swap() {
+    needs!(VotesFollowTheRequest, |world| {
+        let mut world = with_distant_ballot(world);
+        world.pass_milliseconds(300);
+        assert!(world.wins(1, swap(1, 2)));
+        found_within(&mut world, retry(0, 9), 1_000) == Some(2)
+    });
+}
