@@ -347,7 +347,7 @@ impl Session {
 
     /// The lease that closing this value ends, unless its session may be shared.
     fn closing_lease(&self) -> Lease {
-        if self.is_scope() { self.own_lease() } else { self.id.lease() }
+        if self.serves_all_attempts() { self.own_lease() } else { self.id.lease() }
     }
 
     /// Publishes the end before it is proposed, so that no claim within this session counts as held once it is free.

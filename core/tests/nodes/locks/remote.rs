@@ -17,22 +17,27 @@ pub(super) fn number(number: u64) -> RequestName {
     RequestName::Number(RequestNumber::new(number).unwrap())
 }
 
+fn request(lock: String, session: SessionId, name: RequestName) -> Request {
+    Request {
+        kind: Kind::Lock,
+        name: lock,
+        value: Value::new(&1).unwrap(),
+        through: Through::Given { session, ttl: None, name: Some(name) },
+        otherwise: Otherwise::Wait,
+        renewer: Renewer::Client,
+        timeout: PATIENCE,
+    }
+}
+
 pub(super) async fn acquire(
     node: Cluster,
     lock: String,
     session: SessionId,
     name: RequestName,
 ) -> Result<(), Error> {
-    let request = Request {
-        kind: Kind::Lock,
-        name: lock,
-        value: Value::new(&1)?,
-        through: Through::Given { session, ttl: None, name: Some(name) },
-        otherwise: Otherwise::Wait,
-        renewer: Renewer::Client,
-        timeout: PATIENCE,
+    let Answer::Granted(held) = request(lock, session, name).acquire(&node).await? else {
+        panic!("the lock stays taken")
     };
-    let Answer::Granted(held) = request.acquire(&node).await? else { panic!("the lock stays taken") };
     assert_eq!(held.detach(), session);
     Ok(())
 }
@@ -116,6 +121,21 @@ fn a_failed_request_in_its_own_session_keeps_further_claims() {
     assert_eq!(site.run(release(site.at(2), session, RequestName::Own)), Ok(true));
     site.pass(500);
     assert_eq!((waiting.take(), further.is_held()), (Err(Error::LeaseEnded), true));
+}
+
+#[test]
+fn a_refused_request_in_its_own_session_keeps_further_claims() {
+    let mut site = Site::new();
+    let session = site.run(open_for_claim(site.at(1)));
+    let _reader = site.run(site.at(2).lock("a").shared()).unwrap();
+    let resumed = site.run(site.at(3).resume_session(session)).unwrap();
+    let further = site.run(site.at(3).lock("b").bound_to(&resumed)).unwrap();
+    let (node, request) = (site.at(1), request("a".into(), session, RequestName::Own));
+    let answer =
+        site.run(async move { Request { otherwise: Otherwise::GiveUp, ..request }.acquire(&node).await });
+    assert!(matches!(answer, Ok(Answer::Taken)), "{answer:?}");
+    site.pass(500);
+    assert!(further.is_held());
 }
 
 /// A client would send it to another node, and the first would then end that grant.
