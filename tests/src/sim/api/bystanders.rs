@@ -22,16 +22,15 @@ impl Run {
         self.until_linked().await?;
         let (seat, others) = self.seat_and_others();
         self.conditions().delays.link = self.pick(&[MS, 25 * MS, 75 * MS, 200 * MS]);
+        if self.chance(700) {
+            self.crash(seat);
+        }
         let holder = self.at(self.pick(&others));
-        // The links have just become slow, so the node first has to get longer timeouts.
+        // The quorum has suddenly become slow, which nobody has planned. The node first has to get longer timeouts.
         let _session = self.succeeds("opening a session", holder.session()).await?;
         self.clock.sleep_micros(5 * SECOND).await;
         let guard = self.succeeds("a lock", holder.lock("kept")).await?;
         self.pause(SECOND).await;
-        if self.chance(700) {
-            self.crash(seat);
-            self.pause(2 * SECOND).await;
-        }
         self.succeeds("replacing a seat", self.at(self.pick(&others)).replace(seat as u8)).await?;
         self.crash(seat);
         self.start_with(seat, MemoryStorage::new());
