@@ -289,7 +289,9 @@ impl Run {
         }
         let (label, lasts) =
             (Value::new("me").map_err(|error| error.to_string())?, Duration::from_micros(ttl));
-        match delegated::open_for_claim(&self.at(node), lasts, label, self.timeout()).await {
+        let limit =
+            if matches!(request.limit, Limit::Never) { Duration::from_secs(3_600) } else { self.timeout() };
+        match delegated::open_for_claim(&self.at(node), lasts, label, limit).await {
             Ok(id) => {
                 self.delegate(node, request, Within::Given(id, Some(RequestName::Own), Renewer::Node), ttl)
                     .await
