@@ -70,6 +70,7 @@ for (const [name, list, expected] of HOLDERS) {
   test(`turns in the shared slot ${name}`, async (t) => {
     const waits = [];
     const { client } = script(t, (url, { method, signal }) => {
+      if (url.includes("/v1/sessions")) return answer({ status: 404, code: "Absent" });
       if (url.includes("parked")) return hang(signal);
       if (method === "GET") return answer(list(waits.length));
       const wait = /wait=(\d+)/.exec(url)[1] / 1000;
