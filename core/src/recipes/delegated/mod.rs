@@ -96,7 +96,7 @@ impl RequestName {
     }
 }
 
-/// Who keeps a given session alive while its request waits.
+/// The side that renews a given session while its request waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Renewer {
     /// The node, while the session holds nothing. It cannot tell whether the client has frozen.
@@ -118,7 +118,7 @@ pub struct Request {
     pub through: Through,
     /// What to do if the claim is held.
     pub otherwise: Otherwise,
-    /// Who renews the session during the wait.
+    /// The side that renews the session during the wait.
     pub renewer: Renewer,
     /// The time until the claim must be granted.
     pub timeout: Duration,
