@@ -11,7 +11,7 @@ use clap::parser::ValueSource;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::load::Work;
-use crate::parts::Rounds;
+use crate::parts::{Errand, Rounds};
 use crate::systems::Name;
 
 /// Benchmark PaxosKV and other systems on this machine.
@@ -49,6 +49,9 @@ pub(crate) enum Command {
         /// Number of clients; without it, 200,000, which replaces that section of docs/benchmarks.md
         #[arg(value_parser = clap::value_parser!(u64).range(1000..))]
         clients: Option<u64>,
+        /// What each client does
+        #[arg(long, value_enum, default_value = "mixed", requires = "clients")]
+        errand: Errand,
     },
     /// Measure one part of the page in this process
     #[command(hide = true)]

@@ -64,9 +64,9 @@ async fn run(cli: Cli) -> Result<()> {
             }
             publish_if(keys.is_none(), &ageing::maintenance(&impacts), &before)
         }
-        Some(Command::Clients { clients }) => {
+        Some(Command::Clients { clients, errand }) => {
             let (site, before) = (site()?, Usage::read()?);
-            let stages = parts::clients(&site, clients.unwrap_or(200_000)).await?;
+            let stages = parts::clients(&site, clients.unwrap_or(200_000), errand).await?;
             publish_if(clients.is_none(), &ageing::clients(&stages), &before)
         }
         Some(Command::Devices) => {

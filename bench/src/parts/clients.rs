@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use clap::ValueEnum;
 use futures::{StreamExt, TryStreamExt, stream};
 use tokio::time::{interval, sleep};
 
@@ -13,9 +14,21 @@ use crate::systems::paxoskv::Cluster;
 const OPTIONS: &[&str] = &["--keep-names-for=2s"];
 const KEYS: u64 = 1000;
 const AT_ONCE: usize = 32;
+const TTL: Duration = Duration::from_secs(10);
 
 /// Seat 3 is down for the middle half of these.
 const STAGES: u64 = 8;
+
+/// What each client does. Every lock and barrier has a new name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Errand {
+    /// Sets, swaps, erases, and exclusive locks with and without a TTL
+    Mixed,
+    /// Takes and releases a shared lock with a TTL
+    SharedLock,
+    /// Passes a barrier of two parties
+    Barrier,
+}
 
 /// The peaks of any seat during one stage. Sizes are in bytes.
 #[derive(Clone, Copy, Debug, Default)]
@@ -30,7 +43,7 @@ pub(crate) struct Stage {
 }
 
 /// Runs at least `count` clients.
-pub(crate) async fn clients(site: &Site, count: u64) -> Result<Vec<Stage>> {
+pub(crate) async fn clients(site: &Site, count: u64, errand: Errand) -> Result<Vec<Stage>> {
     let cluster = Cluster::new(site, "clients", 3)?.with(OPTIONS);
     let mut seats = cluster.start_all()?;
     cluster.observer().await?.cluster().leave().await;
@@ -46,7 +59,7 @@ pub(crate) async fn clients(site: &Site, count: u64) -> Result<Vec<Stage>> {
         }
         let mut stage = Stage { clients: (n + 1) * per_stage, seats: seats.len(), ..Stage::default() };
         let all = stream::iter(n * per_stage..stage.clients).map(|n| {
-            let task = tokio::spawn(client(cluster.node(), n));
+            let task = tokio::spawn(client(cluster.node(), n, errand));
             async move { task.await?.with_context(|| format!("client {n} failed")) }
         });
         let (mut all, start) = (all.buffer_unordered(AT_ONCE).try_collect::<()>(), Instant::now());
@@ -70,18 +83,25 @@ pub(crate) async fn clients(site: &Site, count: u64) -> Result<Vec<Stage>> {
     Ok(stages)
 }
 
-/// Joins as a new node, makes one change and leaves. Each key sees the four kinds of change in turn.
-async fn client(node: paxoskv::NativeBuilder, n: u64) -> Result<()> {
+/// Joins as a new node, does its errand and leaves. Each key sees every kind of change in turn.
+async fn client(node: paxoskv::NativeBuilder, n: u64, errand: Errand) -> Result<()> {
     let node = node.start().await?;
     let (cluster, key, value) = (node.cluster(), name(n % KEYS), format!("{n:064}"));
-    match (n + n / KEYS) % 4 {
-        0 => drop(cluster.set(&key, &value).await?),
-        1 => {
+    match (errand, (n + n / KEYS) % 5) {
+        (Errand::Mixed, 0) => drop(cluster.set(&key, &value).await?),
+        (Errand::Mixed, 1) => {
             let version = cluster.put(&key, &value).mutable().await?.version();
             cluster.swap(&key, version, &value).await?;
         }
-        2 => drop(cluster.erase(&key).await?),
-        _ => cluster.lock(key).ttl(Duration::from_secs(10)).await?.release().await?,
+        (Errand::Mixed, 2) => drop(cluster.erase(&key).await?),
+        (Errand::Mixed, 3) => cluster.lock(name(n)).ttl(TTL).await?.release().await?,
+        // What `paxoskv lock` does by default.
+        (Errand::Mixed, _) => cluster.lock(name(n)).before_leaving().await?.release().await?,
+        (Errand::SharedLock, _) => cluster.lock(name(n)).shared().ttl(TTL).await?.release().await?,
+        (Errand::Barrier, _) => {
+            let party = || cluster.barrier(name(n), 2).wait().into_future();
+            tokio::try_join!(party(), party())?;
+        }
     }
     node.leave().await;
     Ok(())

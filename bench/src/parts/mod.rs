@@ -17,7 +17,7 @@ mod sessions;
 mod soak;
 mod stall;
 
-pub(crate) use clients::{Stage, clients};
+pub(crate) use clients::{Errand, Stage, clients};
 pub(crate) use contention::{CONTENDERS, Contender, Contention, Turns, contention};
 pub(crate) use devices::{Timing, devices};
 #[cfg(feature = "others")]
