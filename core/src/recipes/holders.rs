@@ -78,16 +78,6 @@ fn with_token(key: Key, found: Found) -> Found {
     holder(Listed { key, found: found.clone() }).map_or(found, |held| held.found)
 }
 
-/// Whether a key is the gate of a lock that nobody holds exclusively, so that its entry is only a request.
-pub(super) async fn is_waiting_at_gate(call: &Call, id: &KeyId) -> Result<bool, Error> {
-    let mut key = Reader::new(id.key());
-    let Some(name) = key.array_of(1).and_then(|()| key.text()).ok().filter(|_| id.is_in(BUCKET)) else {
-        return Ok(false);
-    };
-    let holders = holders(call, name, call.state(Op::Get { id: id.clone() }).await?).await?;
-    Ok(!matches!(&holders[..], [only] if !only.entry().is_erasable()))
-}
-
 /// Encodes `[number, holder]`. The holder's fencing token is derived from `number`.
 pub(super) fn with_number(number: u64, holder: &Value) -> Result<Value, Error> {
     let mut both = Writer::new();

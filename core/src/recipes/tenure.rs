@@ -30,6 +30,15 @@ pub(super) enum Latch {
     InsteadOfSession,
 }
 
+impl Latch {
+    pub(super) fn given(&self) -> Option<Lease> {
+        match self {
+            Self::Announced(latch) | Self::Derived(latch) => Some(latch.clone()),
+            Self::Any | Self::InsteadOfSession => None,
+        }
+    }
+}
+
 /// A request's choice of session. By default it opens one that is tied to the node's connection.
 #[derive(Default)]
 pub(super) struct Tenure {
@@ -84,11 +93,7 @@ impl Tenure {
         let Some(session) = self.ttl_session()? else {
             return Ok(None);
         };
-        let latch = match &self.latch {
-            Latch::Announced(latch) | Latch::Derived(latch) => Some(latch.clone()),
-            Latch::Any | Latch::InsteadOfSession => None,
-        };
-        let (mut scope, started) = (session.open_scope(call, latch).await?, call.cluster.now());
+        let (mut scope, started) = (session.open_scope(call, self.latch.given()).await?, call.cluster.now());
         scope.mark_known();
         if self.needs_intent() {
             announce(call, &scope, claim).await?;

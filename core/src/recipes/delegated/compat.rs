@@ -1,16 +1,22 @@
-//! The node's renewals for a client that waits, and does not renew its session itself.
+//! What only the HTTP requests of earlier releases need. They have no name, may have no session yet, and leave the
+//! renewals to the node while they wait.
 //!
 //! The node renews only a session that holds nothing: the client may be frozen, and what it holds must then expire.
 
+use std::future::pending;
 use std::time::Duration;
 
-use super::within;
+use super::{Answer, Otherwise, Renewer, Request, within};
 use crate::api::call::Call;
 use crate::api::{Attached, Cluster};
-use crate::recipes::holders::is_waiting_at_gate;
+use crate::codec::Reader;
+use crate::recipes::Holding;
+use crate::recipes::holders::{BUCKET, holders};
 use crate::recipes::intent::is_intent;
+use crate::recipes::tenure::Tenure;
 use crate::rules::Rules;
-use crate::types::{Effect, Error, Lease, SessionId};
+use crate::types::{Effect, Error, KeyId, Lease, SessionId, Value};
+use crate::wire::Op;
 
 /// A request that has used up its TTL divided by this renews its session before it returns. That takes several rounds
 /// while the lock is held, so after a short wait it would only lengthen the queue.
@@ -19,6 +25,38 @@ const PROMPT_DIVISOR: u32 = 20;
 /// The shortest timeout of a renewal.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Acquires a claim in a session that the node opens for the client.
+pub(super) async fn in_new_session(
+    request: Request,
+    call: &Call,
+    ttl: Duration,
+    label: Option<Value>,
+) -> Result<Answer, Error> {
+    let (mut tenure, started) = (Tenure::default(), call.cluster.now());
+    (tenure.ttl, tenure.label) = (Some(ttl), label.map(Ok));
+    let renewer = request.renewer;
+    let Some(holding) = request.take(call, tenure).await? else { return Ok(Answer::Taken) };
+    let session = holding.session().id();
+    Waiter { cluster: &call.cluster, session, ttl, latch: None, renewer, started }.answer(Some(holding)).await
+}
+
+/// Precedes the intent of a request without a name. Returns the session's TTL.
+pub(super) async fn renew_first(
+    request: &Request,
+    call: &Call,
+    session: SessionId,
+    expected: Option<Duration>,
+) -> Result<Duration, Error> {
+    // A request that can return before its intent needs the renewal to notice a closed session.
+    let announces = |ttl: &Duration| {
+        request.otherwise != Otherwise::GiveUp && expected.is_none_or(|expected| expected == *ttl)
+    };
+    match call.just_renewed(session).filter(announces) {
+        Some(ttl) => Ok(ttl),
+        None => call.renew_for_requests(session).await.map_err(|error| error.with_effect(Effect::None)),
+    }
+}
+
 /// The session of a client that waits for its answer.
 pub(super) struct Waiter<'a> {
     pub(super) cluster: &'a Cluster,
@@ -26,23 +64,31 @@ pub(super) struct Waiter<'a> {
     pub(super) ttl: Duration,
     /// The request's latch, or `None` if the session is new, and so holds nothing else.
     pub(super) latch: Option<Lease>,
+    pub(super) renewer: Renewer,
+    /// When the request began. It counts as a renewal.
+    pub(super) started: Duration,
 }
 
 impl Waiter<'_> {
-    /// Gives a client whose request began at `started` a whole TTL to learn of its grant.
-    pub(super) async fn renew_at_grant(&self, started: Duration) -> Result<(), Error> {
-        if self.cluster.now().saturating_sub(started) <= self.ttl / PROMPT_DIVISOR {
-            return Ok(());
+    /// Gives a client that does not renew its session a whole TTL to learn of a grant.
+    pub(super) async fn answer(&self, holding: Option<Holding>) -> Result<Answer, Error> {
+        let is_late = self.cluster.now().saturating_sub(self.started) > self.ttl / PROMPT_DIVISOR;
+        if holding.is_none() || self.renewer == Renewer::Client || !is_late {
+            return Ok(holding.into());
         }
-        self.renew_if_idle().await.map_err(|error| match error {
+        self.renew_if_idle().await.map(|()| holding.into()).map_err(|error| match error {
             Error::LeaseEnded => error,
             // The claim was granted, and its release may fail too.
             _ => Error::Timeout { effect: Effect::Unknown },
         })
     }
 
-    /// Runs until the session has ended or the node stops. `last` is when the latest renewal was sent.
-    pub(super) async fn keep_alive(&self, mut last: Duration) -> Error {
+    /// Runs until the session has ended or the node stops.
+    pub(super) async fn keep_alive(&self) -> Error {
+        if self.renewer == Renewer::Client {
+            return pending().await;
+        }
+        let mut last = self.started;
         loop {
             if let Err(closed) = self.cluster.sleep_until(last.saturating_add(self.ttl / 4)).await {
                 return closed;
@@ -77,4 +123,14 @@ impl Waiter<'_> {
         }
         Ok(false)
     }
+}
+
+/// Whether a key is the gate of a lock that nobody holds exclusively, so that its entry is only a request.
+async fn is_waiting_at_gate(call: &Call, id: &KeyId) -> Result<bool, Error> {
+    let mut key = Reader::new(id.key());
+    let Some(name) = key.array_of(1).and_then(|()| key.text()).ok().filter(|_| id.is_in(BUCKET)) else {
+        return Ok(false);
+    };
+    let holders = holders(call, name, call.state(Op::Get { id: id.clone() }).await?).await?;
+    Ok(!matches!(&holders[..], [only] if !only.entry().is_erasable()))
 }

@@ -3,10 +3,9 @@
 //! These are the rules of the HTTP API. The module is not a stable interface.
 //!
 //! A claim is a session and a latch. If the client [names](RequestName) its request, any node can derive that latch, so
-//! acquiring and releasing take one round each. Otherwise the latch is found through an intent or the claim's entry.
-//! `renewals` is only for clients that leave the renewals to the node while they wait.
+//! acquiring and releasing take one round each. `compat` has what only clients of earlier releases need.
 
-mod renewals;
+mod compat;
 
 use std::future::{pending, poll_fn};
 use std::pin::pin;
@@ -24,7 +23,7 @@ use crate::api::{Cluster, Session, recent_info};
 use crate::rules::Rules;
 pub use crate::types::RequestNumber;
 use crate::types::{Effect, Error, Lease, SessionId, SessionInfo, Value};
-use renewals::Waiter;
+use compat::Waiter;
 
 /// How long a request runs before it watches for its withdrawal and its session's end. Those only cut a wait short: a
 /// put whose lease has ended cannot win.
@@ -136,6 +135,12 @@ pub enum Answer {
     OtherTtl(Duration),
 }
 
+impl From<Option<Holding>> for Answer {
+    fn from(holding: Option<Holding>) -> Self {
+        holding.map_or(Self::Taken, Self::Granted)
+    }
+}
+
 impl Request {
     /// Acquires the claim. Dropping the future releases it, so a repeated request never adopts an earlier one's claim.
     ///
@@ -145,54 +150,30 @@ impl Request {
     /// [`Error::LeaseEnded`] if the session has ended, or a release or a thief has ended the request. After an error
     /// with an unknown [effect](Effect), the session may hold the claim.
     pub async fn acquire(self, cluster: &Cluster) -> Result<Answer, Error> {
-        let (call, started, renewer) = (within(cluster, self.timeout), cluster.now(), self.renewer);
-        let (holding, waiter) = match self.through.clone() {
-            Through::Node => (self.take(&call, Tenure::default()).await?, None),
-            Through::New { ttl, label } => {
-                let mut tenure = Tenure::default();
-                (tenure.ttl, tenure.label) = (Some(ttl), label.map(Ok));
-                let holding = self.take(&call, tenure).await?;
-                let session = holding.as_ref().map(|holding| holding.session().id());
-                (holding, session.map(|session| Waiter { cluster, session, ttl, latch: None }))
-            }
+        let (call, started) = (within(cluster, self.timeout), cluster.now());
+        match self.through.clone() {
+            Through::Node => Ok(self.take(&call, Tenure::default()).await?.into()),
+            Through::New { ttl, label } => compat::in_new_session(self, &call, ttl, label).await,
             Through::Given { session, ttl: expected, name } => {
-                let derived = name.map(|name| name.latch(session)).transpose()?;
-                let ttl = match derived {
-                    Some(_) => recent_info(&call, session).await?.ok_or(Error::LeaseEnded)?.ttl,
-                    None => self.renew_first(&call, session, expected).await?,
+                let (latch, ttl) = match name {
+                    Some(name) => {
+                        let latch = name.latch(session)?;
+                        (Some(latch), recent_info(&call, session).await?.ok_or(Error::LeaseEnded)?.ttl)
+                    }
+                    None => (None, compat::renew_first(&self, &call, session, expected).await?),
                 };
                 if expected.is_some_and(|expected| expected != ttl) {
                     return Ok(Answer::OtherTtl(ttl));
                 }
-                let (latch, kind): (_, fn(_) -> _) = match derived {
-                    Some(latch) => (latch, Latch::Derived),
-                    None => (call.new_latch(None).await?, Latch::Announced),
+                let latch = match latch {
+                    Some(latch) => Latch::Derived(latch),
+                    None => Latch::Announced(call.new_latch(None).await?),
                 };
-                let waiter = Waiter { cluster, session, ttl, latch: Some(latch.clone()) };
-                (self.take_within(&call, &waiter, kind(latch), started).await?, Some(waiter))
+                let waiter =
+                    Waiter { cluster, session, ttl, latch: latch.given(), renewer: self.renewer, started };
+                let holding = self.take_within(&call, &waiter, latch).await?;
+                waiter.answer(holding).await
             }
-        };
-        let Some(holding) = holding else { return Ok(Answer::Taken) };
-        if let Some(waiter) = waiter.filter(|_| renewer == Renewer::Node) {
-            waiter.renew_at_grant(started).await?;
-        }
-        Ok(Answer::Granted(holding))
-    }
-
-    /// Precedes an intent. Returns the session's TTL.
-    async fn renew_first(
-        &self,
-        call: &Call,
-        session: SessionId,
-        expected: Option<Duration>,
-    ) -> Result<Duration, Error> {
-        // A request that can return before its intent needs the renewal to notice a closed session.
-        let announces = |ttl: &Duration| {
-            self.otherwise != Otherwise::GiveUp && expected.is_none_or(|expected| expected == *ttl)
-        };
-        match call.just_renewed(session).filter(announces) {
-            Some(ttl) => Ok(ttl),
-            None => call.renew_for_requests(session).await.map_err(|error| error.with_effect(Effect::None)),
         }
     }
 
@@ -202,10 +183,9 @@ impl Request {
         call: &Call,
         waiter: &Waiter<'_>,
         latch: Latch,
-        started: Duration,
     ) -> Result<Option<Holding>, Error> {
         let given = Session::renewed_elsewhere(waiter.cluster, waiter.session, waiter.ttl);
-        let (mut tenure, renewer) = (Tenure::default(), self.renewer);
+        let mut tenure = Tenure::default();
         (tenure.within, tenure.latch) = (Some(given.view()), latch);
         let (scope, is_named) = (tenure.announced.clone(), !tenure.needs_intent());
         // A failed renewal drops the request, which ends its latch.
@@ -220,12 +200,9 @@ impl Request {
             }
             Ok(())
         };
-        let renewals = async {
-            if renewer == Renewer::Node { waiter.keep_alive(started).await } else { pending().await }
-        };
         let attend = pin!(async {
-            let watch = pin!(watch_withdrawal(call, started, &scope));
-            select(watch, pin!(renewals)).await.factor_first().0
+            let watch = pin!(watch_withdrawal(call, waiter.started, &scope));
+            select(watch, pin!(waiter.keep_alive())).await.factor_first().0
         });
         match select(pin!(try_join(self.take(call, tenure), renewal)), attend).await {
             // The latch is about to end, so the client must not send the same request to another node.
