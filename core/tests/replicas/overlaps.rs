@@ -1,9 +1,9 @@
 //! Heartbeats while the stores change: an owner that the next voters may suspect no longer relies on its sessions.
 
-use paxoskv_core::NextRoster;
-use paxoskv_core::wire::Message;
+use paxoskv_core::wire::{Message, write_frame};
+use paxoskv_core::{Epoch, NextRoster};
 
-use crate::rules::needs;
+use crate::rules::{needs, sent_by};
 use crate::stepped::World;
 
 const OWNER: u8 = 9;
@@ -62,4 +62,21 @@ fn sealed_seats_are_no_quorum_while_the_others_can_still_vote() {
         world.pass_milliseconds(200);
         !world.is_answered(OWNER)
     });
+}
+
+#[test]
+fn a_sealed_seat_grants_no_extension_that_it_has_learned_since() {
+    let mut world = World::new();
+    let next = NextRoster::without(&world.status(1), world.holder(1, 3));
+    world.propose_roster(1, &next);
+    world.pass_milliseconds(100);
+    let frame = write_frame(&[Message::Heartbeat { number: 3 << 56, relay: Vec::new() }]);
+    let sent = sent_by(&mut world, 1, |world| (0..2).for_each(|_| world.frame(2, 1, frame.clone())));
+    assert!(world.stored(1, "$grace").is_some());
+    // The voters of the new epoch have inherited nothing from that entry.
+    let for_old_epoch = sent.iter().filter_map(|sent| match sent {
+        Message::HeartbeatAck { terms, .. } if terms.epoch == Epoch(0) => Some(terms.suspend_after),
+        _ => None,
+    });
+    assert_eq!(for_old_epoch.max(), Some(500));
 }

@@ -364,7 +364,6 @@ impl Attempt {
             // A local loser would swap again before a rival seat has the decision, and prolong their duel.
             if matches!(pending.origin, Origin::Observer(..))
                 && (pending.votes == Votes::Later || !rules.votes_follow_the_request())
-                && !entry.is_tombstone()
             {
                 pending.votes = Votes::ChoseRival(entry.version_in(generation));
             }

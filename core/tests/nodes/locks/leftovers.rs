@@ -11,10 +11,13 @@ use crate::virtual_time::World;
 
 const REPEATS: u64 = 100;
 
+fn with_short_retention() -> World {
+    World::with(Settings { keep_names: 0, keep_names_for: Duration::from_secs(1), ..Settings::default() })
+}
+
 /// The bytes by which a store grows for each repetition of `work`, once it has been warmed up in the same way.
 fn growth<F: Future<Output = ()> + 'static>(work: impl Fn(&mut World, &Cluster, u64) -> F) -> u64 {
-    let keep_names_for = Duration::from_secs(1);
-    let mut world = World::with(Settings { keep_names: 0, keep_names_for, ..Settings::default() });
+    let mut world = with_short_retention();
     let seats = [1, 2, 3].map(|seat| world.seat(seat));
     let [before, after] = [0, REPEATS].map(|first| {
         for n in first..first + REPEATS {
@@ -46,6 +49,28 @@ fn named_requests_leave_nothing() {
         }
     };
     assert_eq!([growth(numbered), growth(own)], [0, 0]);
+}
+
+#[test]
+fn a_released_number_stays_ended_while_its_session_lasts() {
+    let mut world = with_short_retention();
+    let seats = [1, 2, 3].map(|seat| world.seat(seat));
+    let session = world.run(seats[0].open_session().ttl(TTL)).unwrap();
+    world.run(release(seats[0].clone(), session.id(), number(1))).unwrap();
+    world.pass(Duration::from_secs(300));
+    let late = world.run(acquire(seats[1].clone(), "door".into(), session.id(), number(1)));
+    assert_eq!(late.err(), Some(Error::LeaseEnded));
+}
+
+#[test]
+fn the_slots_of_a_closed_barrier_keep_their_generations() {
+    let mut world = with_short_retention();
+    let seats = [1, 2, 3].map(|seat| world.seat(seat));
+    let barrier = seats[0].barrier("start", 2);
+    assert!(world.run(barrier.wait().timeout(Duration::from_secs(1))).is_err());
+    world.pass(Duration::from_secs(300));
+    let tokens = world.run(try_join_all([(); 2].map(|()| barrier.wait().into_future()))).unwrap();
+    assert_eq!(tokens.iter().map(|token| token.0).max(), Some(1));
 }
 
 #[test]

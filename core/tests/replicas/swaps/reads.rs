@@ -108,6 +108,17 @@ fn outcome_within(world: &mut World, op: Op, milliseconds: u64) -> Option<Outcom
     })
 }
 
+/// A swap that was sent twice may also fail, because its generation is over.
+#[track_caller]
+fn assert_finds_no_value(world: &mut World, op: Op) {
+    let is_get = matches!(op, Op::Get { .. });
+    match outcome_within(world, op, 3_000) {
+        Some(Outcome::Absent { .. }) => {}
+        Some(Outcome::Failed { .. }) if !is_get => {}
+        outcome => panic!("{outcome:?}"),
+    }
+}
+
 #[test]
 fn votes_do_not_answer_a_later_get() {
     let mut world = with_distant_ballot(World::default());
@@ -132,20 +143,22 @@ fn votes_do_not_make_the_retry_of_an_earlier_winner_lose() {
 
 #[test]
 fn votes_for_a_tombstone_are_no_value() {
-    let mut world = start_distant_ballot(with_key(World::default()), replace(0, None, true));
-    let outcome = outcome_within(&mut world, get(&key_at(1)), 3_000);
-    assert!(matches!(outcome, Some(Outcome::Absent { .. })), "{outcome:?}");
+    for op in [get(&key_at(1)), retry(0, 9)] {
+        let mut world = start_distant_ballot(with_key(World::default()), replace(0, None, true));
+        assert_finds_no_value(&mut world, op);
+    }
 }
 
 #[test]
-fn flagged_votes_answer_no_get() {
-    let mut world = with_key(World::default());
-    world.arrives = Some(|_, to, message| to != 2 && !is_decision(message));
-    assert!(world.wins(3, Op::End { lease: erasable().leases.remove(0) }));
-    world.kill(3);
-    world.arrives = None;
-    let outcome = outcome_within(&mut start_distant_ballot(world, retry(0, 1)), get(&key_at(1)), 3_000);
-    assert!(matches!(outcome, Some(Outcome::Absent { .. })), "{outcome:?}");
+fn flagged_votes_are_no_value() {
+    for op in [get(&key_at(1)), retry(0, 9)] {
+        let mut world = with_key(World::default());
+        world.arrives = Some(|_, to, message| to != 2 && !is_decision(message));
+        assert!(world.wins(3, Op::End { lease: erasable().leases.remove(0) }));
+        world.kill(3);
+        world.arrives = None;
+        assert_finds_no_value(&mut start_distant_ballot(world, retry(0, 1)), op);
+    }
 }
 
 #[test]
