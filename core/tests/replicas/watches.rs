@@ -1,7 +1,7 @@
 //! Syncs for prefix watchers, and the limit on the work for watchers in one turn.
 
 use paxoskv_core::wire::{Cursor, Message, Op, Outcome};
-use paxoskv_core::{Bucket, CallId, Incarnation, Lease, NodeId};
+use paxoskv_core::{Bucket, CallId, Incarnation, Lease, NodeId, Roster};
 
 use crate::rules::needs;
 use crate::stepped::{World, key, key_at, put, watch};
@@ -34,6 +34,26 @@ fn a_watcher_from_a_dead_seat_gets_what_only_that_seat_had_learned() {
         world.pass(10);
         page(&world, call).1 == 1
     });
+}
+
+#[test]
+fn a_sync_finishes_the_vote_of_a_seat_without_a_quorum() {
+    let mut world = World::default();
+    world.size = Some(5);
+    (1..=5).for_each(|seat| world.start(seat));
+    world.link_all(&[1, 2, 3, 4, 5]);
+    world.pass(3);
+    world.arrives = Some(|_, to, message| to == 4 || !matches!(message, Message::Accept { .. }));
+    let id = (0..).map(|n| key(&format!("key {n}"))).find(|id| Roster::empty(5).home(id).get() == 1).unwrap();
+    world.call(1, put(&id, "a", vec![]), None);
+    world.kill(1);
+    world.kill(2);
+    world.unlink(4, 5);
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Report { .. }));
+    let call = world.call(3, changes("", Some(FOREIGN)), None);
+    world.arrives = None;
+    world.pass(10);
+    assert_eq!(page(&world, call).1, 1);
 }
 
 #[test]

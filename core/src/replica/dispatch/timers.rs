@@ -112,7 +112,7 @@ impl Replica {
         self.remote.leave_stranded(cx, self.peers.electorate());
         self.requests.scans.tick(cx, self.peers.electorate());
         self.watches.walks.tick(cx);
-        self.watches.walks.syncs.send(cx, self.peers.electorate());
+        self.watches.walks.syncs.retry(cx, self.peers.electorate(), &mut self.registers);
         self.mailboxes.pacing.tick(cx);
         self.round_zero.request_fences(cx, self.peers.electorate());
         self.peers.check_refusal(cx, &self.membership);

@@ -6,7 +6,10 @@
 //! that has only just started at one seat delays nothing.
 //!
 //! The fast path can stall if a vote is not chosen, or a report is lost or too long. The slow path runs as well, and
-//! covers those cases.
+//! covers those cases. But a seat without a quorum cannot finish its votes, and stalls both paths. So the syncing seat
+//! reads the keys of an overdue query, which finishes them.
+
+use std::time::Duration;
 
 use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
@@ -19,6 +22,12 @@ use crate::wire::{Message, Reported};
 /// The most queries in progress. Later requests share the next one.
 const MAX_QUERIES: usize = 8;
 
+/// The most keys of overdue queries that are read at a time.
+const MAX_READS: usize = 64;
+
+/// How many of the cluster's paces a query takes if the reporting seats finish their votes themselves.
+const OVERDUE_PACES: u32 = 12;
+
 /// This seat's queries in progress, oldest first.
 #[derive(Clone, Default)]
 pub(crate) struct Reports(Vec<Query>);
@@ -27,6 +36,7 @@ pub(crate) struct Reports(Vec<Query>);
 struct Query {
     id: QueryId,
     epoch: Epoch,
+    since: Duration,
     replied: Seats,
     /// What each seat has reported about the keys that may not be up to date yet.
     awaited: Map<KeyId, Vec<(Seat, Reported)>>,
@@ -56,7 +66,7 @@ impl Reports {
             return None;
         }
         let id = cx.next_query();
-        self.0.push(Query { id, epoch, replied: Seats::default(), awaited: Map::new() });
+        self.0.push(Query { id, epoch, since: cx.now, replied: Seats::default(), awaited: Map::new() });
         Some(id)
     }
 
@@ -68,6 +78,17 @@ impl Reports {
                 query.awaited.entry(item.register.id.clone()).or_default().push((from, item));
             }
         }
+    }
+
+    /// Returns keys that overdue queries wait for. Those that lack reports are dropped, so that a new one can start.
+    pub(crate) fn review(&mut self, cx: &Context, quorum: usize, records: &Records) -> Vec<KeyId> {
+        let limit = cx.paced(cx.settings.finish_after.saturating_mul(3), OVERDUE_PACES);
+        let is_overdue = |query: &Query| cx.now.saturating_sub(query.since) > limit;
+        self.0.retain(|query| !is_overdue(query) || query.replied.count() >= quorum);
+        let awaited = self.0.iter().filter(|query| is_overdue(query)).flat_map(|query| query.awaited.iter());
+        let unlearned =
+            awaited.filter(|(_, items)| items.iter().any(|(_, item)| !has_learned(records, item)));
+        unlearned.take(MAX_READS).map(|(id, _)| id.clone()).gather()
     }
 
     /// The number of the latest query after `finished` by which all keys are up to date.

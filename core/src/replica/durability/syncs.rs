@@ -13,8 +13,8 @@ use super::catch_up::{CatchUp, Progress};
 use super::reports::Reports;
 use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
-use crate::replica::registers::{Records, Registers};
-use crate::replica::runtime::{Context, Event, Sender, Slot};
+use crate::replica::registers::{Goal, Records, Registers};
+use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
 use crate::sorted::{Gather, Map};
 use crate::types::{Epoch, KeyVersion, Seat};
 use crate::wire::Message;
@@ -101,8 +101,15 @@ impl Syncs {
         self.finished > before
     }
 
-    /// Sends the query, or repeats it.
-    pub(crate) fn send(&self, cx: &mut Context, electorate: &Electorate) {
+    /// Repeats the query, and finishes the votes that it has waited for too long.
+    pub(crate) fn retry(&mut self, cx: &mut Context, electorate: &Electorate, registers: &mut Registers) {
+        self.send(cx, electorate);
+        for id in self.reports.review(cx, electorate.quorum(), registers.records()) {
+            registers.submit(cx, &id, Origin::Cluster, Goal::Get);
+        }
+    }
+
+    fn send(&self, cx: &mut Context, electorate: &Electorate) {
         let Some((query, _)) = self.running else { return };
         for seat in electorate.seats().filter(|seat| !self.replies.contains_key(seat)) {
             match electorate.own() == Some(seat) {
