@@ -102,7 +102,11 @@ impl Pace {
             if now >= self.peak_until {
                 self.peak = Duration::ZERO;
             }
-            return None;
+            // An idle node goes on only to find out whether a slow reply is outdated. These echoes are dropped
+            // before they could take as long.
+            if self.peak <= 2 * period.max(MIN_INTERVAL) {
+                return None;
+            }
         }
         if self.pending.len() == MAX_PENDING {
             self.pending.pop_front();
@@ -172,6 +176,22 @@ mod tests {
         pace.discount_pause(ms(600_000));
         answer(&mut pace, 600_252, number, 2);
         assert_eq!(pace.peak(), ms(2));
+    }
+
+    #[test]
+    fn an_idle_node_checks_a_slow_reply_until_it_is_outdated() {
+        for (is_answered, expected) in [(true, 3), (false, 31)] {
+            let mut pace = Pace::default();
+            let number = send(&mut pace, 250);
+            answer(&mut pace, 2_250, number, 2);
+            let mut echoes = 0;
+            for at in (2_500..20_000).step_by(250) {
+                let Some(number) = pace.next_echo(ms(at), ms(250), false) else { continue };
+                echoes += 1;
+                answer(&mut pace, at + 1, number, if is_answered { 2 } else { 1 });
+            }
+            assert_eq!((echoes, pace.peak()), (expected, ms(0)));
+        }
     }
 
     #[test]
