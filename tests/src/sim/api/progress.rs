@@ -59,10 +59,15 @@ impl Run {
 
     /// The first increment may be a put, but the second is a swap.
     pub(super) async fn check_counter(&self) -> Checked {
+        let retention = self.scenario.settings().keep_names_for.as_micros() as u64;
         for _ in 0..2 {
-            self.bounded("an update", 0, self.increment(self.served_node()))
-                .await??
-                .ok_or("an update fails")?;
+            let (node, started) = (self.served_node(), self.clock.micros());
+            let mut result = self.bounded("an update", 0, self.increment(node)).await??;
+            // A link that a fault has left half open can delay the retry beyond the retention time, once.
+            if result.is_none() && self.clock.micros() - started > retention {
+                result = self.bounded("an update", 0, self.increment(node)).await??;
+            }
+            result.ok_or("an update fails")?;
         }
         Ok(self.bounded("a get", 0, self.read_counter(self.served_node())).await??.ok_or("a get fails")?)
     }

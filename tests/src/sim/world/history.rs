@@ -303,7 +303,8 @@ impl Clients {
             let written = ledger.written_by(request(at as u64 + 1)).or_else(|| {
                 (0..self.at.len()).find_map(|client| ledger.written_by(swap_request(client, at as u64 + 1)))
             });
-            if let Some(written) = written.filter(|_| self.refused.contains(&at)) {
+            let effect = written.filter(|written| !ledger.is_void(&id(operation.key), *written));
+            if let Some(written) = effect.filter(|_| self.refused.contains(&at)) {
                 return Err(format!("{operation:?} was refused, but has written {written}"));
             }
             let Kind::Swap { generation, revision, value, skipped } = operation.kind.as_swap() else {
@@ -317,9 +318,7 @@ impl Clients {
                 value.map_or(Answer::Ended, |value| Answer::found(value, generation, next.revision));
             let is_right = match operation.returned {
                 Some((_, answer)) if answer == victory => written == Some(next),
-                Some(_) if value.is_some() => {
-                    written.is_none_or(|written| ledger.is_void(&id(operation.key), written))
-                }
+                Some(_) if value.is_some() => effect.is_none(),
                 // An erase may lose to the end of a lease although its tombstone is chosen.
                 _ => written.is_none_or(|written| written == next),
             };
