@@ -132,8 +132,8 @@ impl CloseReason {
 ///
 /// See `core/examples/own_transport.rs` for an implementation that connects two nodes.
 pub trait Transport {
-    /// Returns the addresses at which other nodes can reach this one, in this transport's format. The list may grow as
-    /// links come up.
+    /// Returns the addresses at which other nodes can reach this one, in this transport's format. A seat asks for them with
+    /// each new link and every second, and announces those that are new.
     fn addresses(&self) -> Vec<String>;
 
     /// Starts to maintain links to the nodes at these addresses. Known addresses, and those in another transport's
@@ -160,6 +160,13 @@ pub trait Transport {
     /// wraps another should forward this call.
     fn is_relayed(&self, _link: LinkId) -> bool {
         false
+    }
+
+    /// Returns whether a link's frames currently pass through a third node, for the status and the metrics.
+    ///
+    /// Implement it if a link can change its path. A transport that wraps such a transport should forward this call.
+    fn is_relayed_now(&self, link: LinkId) -> bool {
+        self.is_relayed(link)
     }
 
     /// Polls for the next event.
@@ -256,6 +263,15 @@ impl<A: Transport, B: Transport> Transport for Joined<A, B> {
     fn is_relayed(&self, link: LinkId) -> bool {
         let inner = LinkId(link.0 / 2);
         if link.0.is_multiple_of(2) { self.even.is_relayed(inner) } else { self.odd.is_relayed(inner) }
+    }
+
+    fn is_relayed_now(&self, link: LinkId) -> bool {
+        let inner = LinkId(link.0 / 2);
+        if link.0.is_multiple_of(2) {
+            self.even.is_relayed_now(inner)
+        } else {
+            self.odd.is_relayed_now(inner)
+        }
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

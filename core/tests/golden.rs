@@ -333,7 +333,11 @@ fn limit_messages() -> Vec<(&'static str, Message)> {
         settings: vec![1, 2],
         problems: vec!["no".into()],
     };
-    vec![("limits", Message::Limits { limits: Box::new(limits) })]
+    let [direct, relayed] = [1, 2].map(|seat| vec![Seat::new(seat).unwrap()]);
+    vec![
+        ("limits", Message::Limits { limits: Box::new(limits) }),
+        ("paths", Message::Paths { direct, relayed }),
+    ]
 }
 
 fn retention_messages() -> Vec<(&'static str, Message)> {

@@ -26,6 +26,7 @@ fn is_newer(message: &Message) -> bool {
         Message::AskReport { .. }
             | Message::Report { .. }
             | Message::Limits { .. }
+            | Message::Paths { .. }
             | Message::CopyAge { .. }
             | Message::Runs { .. }
     )

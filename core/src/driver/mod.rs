@@ -107,6 +107,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         node.handle(Input::Tick);
         loop {
             node.update_quota(self.quota, storage.as_ref());
+            node.review_links();
             let batch = node.end_turn();
             if let Some((batch, storage)) = batch.and_then(|batch| Some((batch, storage.take()?))) {
                 applying.set(apply(storage, batch).fuse());

@@ -23,6 +23,9 @@ use crate::types::{Counters, Error, Status};
 /// How often the storage is asked for its default quota.
 const QUOTA_INTERVAL: Duration = Duration::from_secs(1);
 
+/// How often the transport is asked for its addresses, and for the paths of its links.
+const LINKS_INTERVAL: Duration = Duration::from_secs(1);
+
 /// An event from one of the driver's sources.
 pub(super) enum Ready {
     Event(Event),
@@ -57,6 +60,7 @@ pub(super) struct Running<'a, T, C> {
     /// The number of persisted batches, and their total duration.
     persisted: (u64, Duration),
     quota_due: Duration,
+    links_due: Duration,
     /// What the host has last reported. It is announced with the quota.
     problems: Vec<String>,
     /// The last status line that was logged.
@@ -88,6 +92,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             persisting_since: Duration::ZERO,
             persisted: (0, Duration::ZERO),
             quota_due: Duration::ZERO,
+            links_due: Duration::ZERO,
             problems: Vec::new(),
             logged: String::new(),
         }
@@ -121,6 +126,13 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         if let Some(storage) = storage.filter(|_| self.timer.now() >= self.quota_due) {
             self.quota_due = self.timer.now().saturating_add(QUOTA_INTERVAL);
             self.replica.set_limits(fixed, storage.default_quota(), storage.max_quota(), &self.problems);
+        }
+    }
+
+    pub(super) fn review_links(&mut self) {
+        if self.timer.now() >= self.links_due {
+            self.links_due = self.timer.now().saturating_add(LINKS_INTERVAL);
+            self.replica.review_links(&self.transport);
         }
     }
 

@@ -56,7 +56,7 @@ use crate::random::Random;
 use crate::rules::Rules;
 use crate::storage::Loaded;
 use crate::timer::{Moment, earlier};
-use crate::transport::LinkId;
+use crate::transport::{LinkId, Transport};
 use crate::types::{Counters, Epoch, Error, Lease, Round, Seat, StoreId};
 
 use client::status::Published;
@@ -231,6 +231,18 @@ impl Replica {
     /// Records that a link [is relayed](crate::Transport::is_relayed). Call it right after its [`Input::LinkUp`].
     pub fn mark_relayed(&mut self, link: LinkId) {
         self.peers.mark_relayed(link);
+    }
+
+    /// Records what can change while links stay up: the transport's addresses, and the paths of links to seats.
+    pub(crate) fn review_links(&mut self, transport: &impl Transport) {
+        for link in self.peers.seat_links() {
+            self.peers.set_relayed_now(link, transport.is_relayed_now(link));
+        }
+        let paths = self.peers.own_paths();
+        (self.cx.counters.direct_links, self.cx.counters.relayed_links) = (paths.direct, paths.relayed);
+        if self.cx.me.seat.is_some() && self.stopped.is_none() && !self.peers.links().is_empty() {
+            self.peers.announce(&mut self.cx, transport.addresses());
+        }
     }
 
     /// Ends a lease at the next input, and keeps trying for as long as the node runs.

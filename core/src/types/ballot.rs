@@ -75,6 +75,11 @@ impl Seats {
     pub fn count(self) -> usize {
         self.0.count_ones() as usize
     }
+
+    /// Returns the seats in order.
+    pub fn iter(self) -> impl Iterator<Item = Seat> {
+        Seat::all(Seat::MAX).filter(move |seat| self.contains(*seat))
+    }
 }
 
 impl FromIterator<Seat> for Seats {

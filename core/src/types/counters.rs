@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use super::Seats;
+
 /// A snapshot of a node's metrics, for monitoring and diagnosing performance.
 ///
 /// Fields that describe a current state are gauges. The others count from the start of the node.
@@ -74,6 +76,10 @@ pub struct Counters {
     pub is_copied: bool,
     /// The largest difference between this seat's wall clock and that of a linked seat. 0 at an observer.
     pub clock_skew: Duration,
+    /// The seats to which this node has a direct link. This and the next field are updated every second.
+    pub direct_links: Seats,
+    /// The seats to which its link passes through a relay.
+    pub relayed_links: Seats,
 }
 
 impl Counters {

@@ -399,6 +399,13 @@ pub enum Message {
         /// The sender's own limits.
         limits: Box<super::Limits>,
     },
+    /// Follows [`Quotas`](Self::Quotas), so that any seat can report the links of all. Since version 10.
+    Paths {
+        /// The seats to which the sender has a direct link.
+        direct: Vec<Seat>,
+        /// The seats to which its link is relayed.
+        relayed: Vec<Seat>,
+    },
     /// Phase 1a for the revision after `base`, which the receiver learns first.
     PrepareRevision {
         /// Echoed in the reply.

@@ -69,6 +69,7 @@ wire_enum!(Message, "a message" {
     180 => Waiting { id, oldest },
     120 => Quotas { quotas, size },
     220 => Limits { limits },
+    221 => Paths { direct, relayed },
     230 => CopyAge { age },
     140 => Compare { pass, after, upto },
     141 => Digests { page },

@@ -8,6 +8,9 @@ pub(crate) const HAS_HELLO: u32 = 6;
 /// The first protocol version with `Message::Limits`.
 pub(crate) const HAS_LIMITS: u32 = 10;
 
+/// The first protocol version with `Message::Paths`.
+pub(crate) const HAS_PATHS: u32 = 10;
+
 /// The first protocol version with `Message::Runs`. Two older copies of a store can pass for one process.
 pub(crate) const HAS_RUNS: u32 = 10;
 

@@ -81,6 +81,8 @@ fn links() -> impl Strategy<Value = Message> {
             let (configured_quota, capacity) = (Some(bytes), Some(Capacity::Disk { bytes }));
             Message::Limits { limits: Box::new(Limits { configured_quota, capacity, settings, problems }) }
         }),
+        (vec(seat(), 0..4), vec(seat(), 0..4))
+            .prop_map(|(direct, relayed)| Message::Paths { direct, relayed }),
         (claim(), number(), number())
             .prop_map(|(claim, bytes, size)| Message::Quotas { quotas: vec![Quota { claim, bytes }], size }),
         (claim(), number(), vec(text(), 0..4)).prop_map(|(claim, revision, addresses)| Message::Addresses {

@@ -217,9 +217,13 @@ impl<C: Timer + Clone + 'static> Transport for WebRtc<C> {
     }
 
     /// Any link may fall back to the signalling, so none should displace another transport's direct link.
-    /// [`Peer::direct`] has the current path.
     fn is_relayed(&self, _: LinkId) -> bool {
         true
+    }
+
+    fn is_relayed_now(&self, link: LinkId) -> bool {
+        let connection = self.peers.connections.values().find(|connection| connection.link() == Some(link));
+        connection.and_then(Connection::summary).is_some_and(|(_, _, direct)| !direct)
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

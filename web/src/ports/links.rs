@@ -155,6 +155,10 @@ impl<T: Transport> Transport for Maybe<T> {
         self.0.as_ref().is_some_and(|transport| transport.is_relayed(link))
     }
 
+    fn is_relayed_now(&self, link: LinkId) -> bool {
+        self.0.as_ref().is_some_and(|transport| transport.is_relayed_now(link))
+    }
+
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         self.0.as_mut().map_or(Poll::Pending, |transport| transport.poll_event(cx))
     }

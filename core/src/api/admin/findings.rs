@@ -16,8 +16,8 @@ const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(1);
 const BRIEF_TIMEOUT: Duration = Duration::from_millis(200);
 
 impl Cluster {
-    /// Returns what one seat knows about seats whose disk, memory or settings limit the cluster. Each sentence names
-    /// the seats, the cause and the remedy. Seats of earlier releases report nothing.
+    /// Returns what one seat knows about seats whose disk, memory or settings limit the cluster, and about links
+    /// between seats that are relayed or missing. Seats of earlier releases report nothing.
     ///
     /// # Errors
     /// Like [`vacant_keys`](Self::vacant_keys).

@@ -105,6 +105,7 @@ impl Replica {
             && let Some(limits) = self.quotas[own].limits.clone()
         {
             self.cx.outbox.send(&[link], &Message::Limits { limits: Box::new(limits) });
+            self.peers.send_paths(&mut self.cx, link);
         }
     }
 

@@ -70,7 +70,7 @@ fn may_hold(membership: &Membership, claim: &Claim) -> bool {
 impl Peers {
     /// Announces this seat's addresses if any is new. The earlier ones are kept, at the end of the list, because the
     /// addresses that a transport knows for itself come and go with its links.
-    pub(super) fn announce(&mut self, cx: &mut Context, addresses: Vec<String>) {
+    pub(crate) fn announce(&mut self, cx: &mut Context, addresses: Vec<String>) {
         let Some(claim) = cx.me.claim() else { return };
         let mut addresses = within_limits(addresses);
         let known = self.addresses.0.get(&claim.store);

@@ -8,6 +8,7 @@ mod copies;
 mod electorate;
 mod greeting;
 mod membership;
+mod paths;
 mod silence;
 mod spares;
 mod voting;
@@ -29,6 +30,7 @@ pub(crate) use addresses::SeatAddresses;
 use copies::Report;
 pub(crate) use copies::runs_twice;
 pub(crate) use electorate::Electorate;
+pub(crate) use paths::Paths;
 use silence::{Growth, shortest_timeout};
 use voting::Voting;
 
@@ -56,8 +58,11 @@ pub(crate) struct Peers {
 #[derive(Clone)]
 struct Link {
     dialed: bool,
-    /// Whether it passes through a third node.
+    /// Whether it depends on a third node, or may fall back to one.
     relayed: bool,
+    is_relayed_now: bool,
+    /// The peer's own links.
+    paths: Option<Paths>,
     /// Whether the transport itself detects that the peer has died.
     attested: bool,
     /// The peer's `Hello`, once it has been accepted.
@@ -175,6 +180,8 @@ impl Peers {
         let new = Link {
             dialed,
             relayed: false,
+            is_relayed_now: false,
+            paths: None,
             attested,
             hello: None,
             deferred: None,

@@ -309,6 +309,7 @@ impl Outbox {
 
 /// Whether a message always says something about its sender's store. There is no wildcard, so that each new message
 /// needs a decision.
+#[allow(clippy::too_many_lines)] // One line per message.
 fn depends_on_store(message: &Message) -> bool {
     match message {
         Message::Promise { .. }
@@ -352,7 +353,9 @@ fn depends_on_store(message: &Message) -> bool {
         | Message::Quotas { .. }
         | Message::CopyAge { .. }
         | Message::Limits { .. }
-        | Message::Contended { .. } | Message::Queued { .. }
+        | Message::Paths { .. }
+        | Message::Contended { .. }
+        | Message::Queued { .. }
         | Message::Accept { .. }
         | Message::ShareVote { .. }
         | Message::Read { .. }

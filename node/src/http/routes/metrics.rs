@@ -8,7 +8,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use paxoskv_core::Counters;
+use paxoskv_core::{Counters, Seat};
 use paxoskv_links::outstanding::Outstanding;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -54,6 +54,7 @@ struct Series {
 /// Link metrics, summed over all transports.
 struct Links {
     counted: Vec<Arc<Outstanding>>,
+    relayed: Family<Labels, Gauge>,
     queued: Gauge,
     dropped: Counter,
 }
@@ -160,10 +161,22 @@ impl Links {
         let queued = gauge(registry, "queued_bytes", "Bytes queued for sending to other nodes");
         let dropped = Counter::default();
         registry.register("dropped_frames", "Frames dropped because a link was too slow", dropped.clone());
-        Self { counted, queued, dropped }
+        let relayed = Family::default();
+        let help = "For each linked seat: 1 if the link passes through a relay, otherwise 0";
+        registry.register("link_relayed", help, relayed.clone());
+        Self { counted, relayed, queued, dropped }
     }
 
-    fn update(&self) {
+    fn update(&self, now: &Counters) {
+        for seat in Seat::all(Seat::MAX) {
+            let (labels, is_relayed) =
+                (vec![("seat", seat.get().to_string())], now.relayed_links.contains(seat));
+            if is_relayed || now.direct_links.contains(seat) {
+                self.relayed.get_or_create(&labels).set(is_relayed.into());
+            } else {
+                self.relayed.remove(&labels);
+            }
+        }
         self.queued.set(self.counted.iter().map(|links| links.bytes() as i64).sum());
         set(&self.dropped, self.counted.iter().map(|links| links.dropped()).sum());
     }
@@ -261,8 +274,9 @@ pub(super) async fn show(State(served): State<Served>, rights: Rights) -> Result
         metrics.epoch.set(status.epoch.0 as i64);
         metrics.observers.set(status.observers.into());
     }
-    metrics.core.set(&served.cluster.counters());
-    metrics.links.update();
+    let counters = served.cluster.counters();
+    metrics.core.set(&counters);
+    metrics.links.update(&counters);
     metrics.memory.set(memory().unwrap_or(0));
     metrics.watchers.set(served.permits.watchers() as i64);
     let mut text = String::new();

@@ -1,5 +1,6 @@
-//! The report that names the seats whose disk, memory or settings limit the cluster.
+//! The report that names the seats whose disk, memory, settings or links limit the cluster.
 
+mod links;
 mod quota;
 pub(super) mod settings;
 
@@ -42,6 +43,7 @@ impl Replica {
         }
         quota::find(&seats, used, &mut findings);
         settings::find(&seats, &mut findings);
+        self.find_links(&mut findings);
         findings.extend(self.missing_votes());
         // A response above `max_frame` would close its link.
         let mut bytes = 0;

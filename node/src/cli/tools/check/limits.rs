@@ -1,4 +1,4 @@
-//! Reports the seats whose disk, memory, settings or certificate limit the cluster.
+//! Reports the seats whose disk, memory, settings, links or certificate limit the cluster.
 
 use paxoskv_core::Severity;
 
@@ -16,7 +16,7 @@ pub(super) async fn check(client: &Client<'_>, given: &[String]) -> Vec<(String,
     }
     let judge = |found: paxoskv_core::Finding| match found.severity {
         Severity::Background => None,
-        Severity::Warning => Some((found.topic, Ok(found.text))),
+        Severity::Warning => Some((found.topic, Ok(format!("warning: {}", found.text)))),
         _ => Some((found.topic, Err(found.text))),
     };
     findings.into_iter().filter_map(judge).collect()
