@@ -97,6 +97,11 @@ pub fn is_scoped(address: &Multiaddr) -> bool {
     matches!(address.iter().next(), Some(Protocol::Ip6(ip)) if ip.is_unicast_link_local())
 }
 
+/// The address up to `/p2p-circuit` that leads through a relay at `way`.
+pub(crate) fn circuit_through(relay: PeerId, way: &Multiaddr) -> Multiaddr {
+    way.clone().with(Protocol::P2p(relay)).with(Protocol::P2pCircuit)
+}
+
 fn is_way(way: &Multiaddr) -> bool {
     let mut parts = way.iter();
     let host = matches!(

@@ -5,7 +5,8 @@ use std::ops::{Deref, DerefMut};
 
 use paxoskv_links::LinkSettings;
 
-use crate::swarm::{Libp2pConfig, Libp2pTransport};
+use crate::behaviour::Libp2pTransport;
+use crate::config::Libp2pConfig;
 
 #[doc(hidden)]
 #[deprecated = "use `Secret` and `BadSecret` at the crate's root"]

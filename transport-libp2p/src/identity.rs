@@ -59,6 +59,12 @@ impl Identity {
     }
 }
 
+impl From<Keypair> for Identity {
+    fn from(key: Keypair) -> Self {
+        Self(key)
+    }
+}
+
 impl fmt::Debug for Identity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Identity({})", self.peer_id())

@@ -2,15 +2,19 @@
 //!
 //! A link is one long-lived `/paxoskv/1` stream, opened by the dialer of a libp2p connection. Connections use TCP, QUIC
 //! or WebSocket, directly or through a relay, and are always encrypted. A link is established in these steps; if one
-//! fails, the connection is closed with a reason:
+//! fails, the stream is closed with a reason:
 //!
 //! 1. Both sides send a [`Preface`](paxoskv_links::Preface) with their protocol version and whether they have a cluster
 //!    secret and a cluster name.
 //! 2. With a secret, both prove that they have it, the dialer first.
 //! 3. The stream then carries frames; see [`frames`].
 //!
-//! Until step 3, a node serves no other protocol, so an unauthenticated peer learns nothing beyond the handshake.
-//! Authenticated peers can also use identify, ping, relaying, AutoNAT and hole punching.
+//! There are two ways to run it:
+//!
+//! * [`Behaviour`] goes into an application's swarm, and uses its connections and peer ID.
+//! * [`Libp2pTransport::new`] runs that behaviour in a swarm of its own. Until step 3, such a node serves no other
+//!   protocol, so an unauthenticated peer learns nothing beyond the handshake. Members can also use identify, ping,
+//!   relaying and hole punching.
 //!
 //! Relayed links use circuit relay v2, and are encrypted end to end. Hole punching (`DCUtR`) then tries to make them
 //! direct. `WebTransport` is not supported, because rust-libp2p cannot listen on it.
@@ -18,9 +22,10 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`address`], [`frames`], `proofs` | The protocol, independent of sockets |
-//! | `peers` | Authentication state, and limits on unauthenticated peers |
-//! | `streams`, `members` | Platform-independent network behaviours |
-//! | `swarm` | The native and browser swarms, and the handle that the core polls |
+//! | `schedule` | Which addresses to dial and when, as a state machine |
+//! | `behaviour` | The links in any swarm, and the handle that the core polls |
+//! | `peers`, `members` | Authentication state, and limits on unauthenticated peers |
+//! | `swarm` | The transport's own swarm, natively and in a browser |
 //!
 //! [`paxoskv_links`] has the parts shared with other transports: the secret, prefaces, goodbyes and queues.
 //!
@@ -42,17 +47,21 @@
 //! ```
 
 pub mod address;
+mod behaviour;
+mod config;
 mod deprecated;
 pub mod frames;
 mod identity;
 mod members;
 mod peers;
 mod proofs;
-mod streams;
+mod schedule;
 mod swarm;
+mod timeouts;
 
+pub use behaviour::{Behaviour, BehaviourConfig, Event, Libp2pTransport};
+pub use config::{BadRelay, Libp2pConfig, Reachability, Relay, SetupError};
 pub use deprecated::*;
 pub use identity::{BadIdentity, Identity};
 pub use libp2p;
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret};
-pub use swarm::{Libp2pConfig, Libp2pTransport, SetupError};

@@ -3,11 +3,13 @@
 //! Otherwise identify would reveal this node's addresses to any peer, and the relay would carry its traffic. Each
 //! connection has an [`Access`] that blocks these protocols until the peer authenticates. Outbound streams are also
 //! held until the peer is known to accept them, because libp2p treats a rejected protocol as unsupported.
+//!
+//! A relay that is no member gets only what its clients have to offer.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use futures::task::AtomicWaker;
 use libp2p::core::transport::PortUse;
@@ -23,67 +25,90 @@ use libp2p::swarm::{
 };
 use libp2p::{PeerId, Stream};
 
-use crate::peers::{PeerState, Peers};
-use crate::streams::NEGOTIATION_CEILING;
+use crate::behaviour::NEGOTIATION_CEILING;
+use crate::peers::{Admission, PeerState, Peers};
+
+/// The protocols that a foreign relay may use.
+const FOR_RELAYS: [&str; 3] = ["/libp2p/circuit/relay/0.2.0/stop", "/ipfs/id/1.0.0", PING];
+const PING: &str = "/ipfs/ping/1.0.0";
+
+/// The limit on unauthenticated connections has been reached.
+#[derive(Debug, thiserror::Error)]
+#[error("too many unauthenticated connections; try again")]
+struct TooManyUnauthenticated;
 
 /// A connection's gate, which limits unauthenticated peers to the link stream.
 #[derive(Debug)]
-pub(crate) struct Access {
+struct Access {
+    id: PeerId,
     peer: Arc<PeerState>,
+    is_inbound: bool,
     /// Whether the peer is known to accept our streams on this connection.
     answered: AtomicBool,
+    lacks_ping: AtomicBool,
     waker: AtomicWaker,
 }
 
 impl Access {
-    /// Marks the peer as authenticated, on all its connections.
-    pub(crate) fn grant(&self) {
-        self.peer.set_proven();
-        self.waker.wake();
-    }
-
-    /// Records that the peer accepts our streams, which releases the held requests.
-    pub(crate) fn set_answered(&self) {
+    /// Releases the held requests.
+    fn set_answered(&self) {
         self.answered.store(true, Ordering::Release);
         self.waker.wake();
     }
 }
 
-/// Wraps a behaviour so that only authenticated peers can use it.
+/// Wraps a behaviour so that only authenticated peers can use it, and limits the connections of the others.
 pub(crate) struct Members<B> {
     pub(crate) inner: B,
     peers: Peers,
-    accesses: HashMap<ConnectionId, (PeerId, Arc<Access>)>,
+    max_unauthenticated: usize,
+    accesses: HashMap<ConnectionId, Arc<Access>>,
 }
 
 impl<B> Members<B> {
-    pub(crate) fn new(inner: B, peers: &Peers) -> Self {
-        Self { inner, peers: peers.clone(), accesses: HashMap::new() }
+    pub(crate) fn new(inner: B, peers: &Peers, max_unauthenticated: usize) -> Self {
+        Self { inner, peers: peers.clone(), max_unauthenticated, accesses: HashMap::new() }
     }
 
-    pub(crate) fn access(&self, connection: ConnectionId) -> Option<Arc<Access>> {
-        self.accesses.get(&connection).map(|(_, access)| Arc::clone(access))
+    /// Records that the peer accepts our streams on a connection.
+    pub(crate) fn set_answered(&self, connection: ConnectionId) {
+        self.accesses.get(&connection).inspect(|access| access.set_answered());
     }
 
-    /// Grants access on all connections of an authenticated peer.
-    pub(crate) fn grant(&self, peer: PeerId) {
-        self.accesses.values().filter(|(of, _)| *of == peer).for_each(|(_, access)| access.grant());
+    /// Stops offering ping on a connection. libp2p's handler no longer answers once the peer has declined its own pings,
+    /// and js-libp2p closes a connection on which a ping is accepted but not answered.
+    pub(crate) fn withdraw_ping(&self, connection: ConnectionId) {
+        self.accesses.get(&connection).inspect(|access| access.lacks_ping.store(true, Ordering::Release));
+    }
+
+    /// Makes all connections of a peer notice that it has authenticated.
+    pub(crate) fn wake(&self, peer: PeerId) {
+        self.accesses.values().filter(|access| access.id == peer).for_each(|access| access.waker.wake());
+    }
+
+    fn is_full(&self) -> bool {
+        let is_stranger =
+            |access: &&Arc<Access>| access.is_inbound && access.peer.admission() == Admission::None;
+        self.accesses.values().filter(is_stranger).count() >= self.max_unauthenticated
     }
 
     /// Wraps a handler in a new gate.
     fn gated<H: ConnectionHandler>(
         &mut self,
         connection: ConnectionId,
-        peer: PeerId,
+        (id, is_inbound): (PeerId, bool),
         handler: H,
     ) -> GatedHandler<H> {
-        let peer_state = self.peers.state(peer);
+        let peer = self.peers.state(id);
         let access = Arc::new(Access {
-            peer: peer_state,
-            answered: AtomicBool::new(false),
+            id,
+            peer,
+            is_inbound,
+            answered: false.into(),
+            lacks_ping: false.into(),
             waker: AtomicWaker::new(),
         });
-        self.accesses.insert(connection, (peer, Arc::clone(&access)));
+        self.accesses.insert(connection, Arc::clone(&access));
         GatedHandler { access, handler, held: VecDeque::new() }
     }
 }
@@ -108,8 +133,11 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Members<B> {
         local: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<THandler<Self>, ConnectionDenied> {
+        if self.peers.state(peer).admission() == Admission::None && self.is_full() {
+            return Err(ConnectionDenied::new(TooManyUnauthenticated));
+        }
         let handler = self.inner.handle_established_inbound_connection(connection, peer, local, remote)?;
-        Ok(self.gated(connection, peer, handler))
+        Ok(self.gated(connection, (peer, true), handler))
     }
 
     fn handle_pending_outbound_connection(
@@ -132,7 +160,7 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Members<B> {
     ) -> Result<THandler<Self>, ConnectionDenied> {
         let handler =
             self.inner.handle_established_outbound_connection(connection, peer, address, role, port)?;
-        Ok(self.gated(connection, peer, handler))
+        Ok(self.gated(connection, (peer, false), handler))
     }
 
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
@@ -157,7 +185,13 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Members<B> {
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<Self::ToSwarm, THandlerInEvent<Self>>> {
-        self.inner.poll(cx)
+        loop {
+            match ready!(self.inner.poll(cx)) {
+                // Peers try the members' relays by themselves, so the reservations there need no announcement.
+                ToSwarm::ExternalAddrConfirmed(_) | ToSwarm::ExternalAddrExpired(_) => {}
+                action => return Poll::Ready(action),
+            }
+        }
     }
 }
 
@@ -171,7 +205,8 @@ pub(crate) struct GatedHandler<H: ConnectionHandler> {
 
 /// The inbound protocols behind a gate. None are offered while it is closed.
 pub(crate) struct GatedProtocols<P> {
-    open: bool,
+    admission: Admission,
+    lacks_ping: bool,
     protocols: P,
 }
 
@@ -180,8 +215,13 @@ impl<P: UpgradeInfoSend> UpgradeInfo for GatedProtocols<P> {
     type InfoIter = std::vec::IntoIter<P::Info>;
 
     fn protocol_info(&self) -> Self::InfoIter {
-        let all: Vec<_> = if self.open { self.protocols.protocol_info().collect() } else { Vec::new() };
-        all.into_iter()
+        let is_offered = |protocol: &P::Info| match self.admission {
+            _ if self.lacks_ping && protocol.as_ref() == PING => false,
+            Admission::None => false,
+            Admission::Relay => FOR_RELAYS.contains(&protocol.as_ref()),
+            Admission::Member => true,
+        };
+        self.protocols.protocol_info().filter(is_offered).collect::<Vec<_>>().into_iter()
     }
 }
 
@@ -204,12 +244,17 @@ impl<H: ConnectionHandler> ConnectionHandler for GatedHandler<H> {
     type OutboundOpenInfo = H::OutboundOpenInfo;
 
     fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, Self::InboundOpenInfo> {
-        let open = self.access.peer.is_proven();
-        self.handler.listen_protocol().map_upgrade(|protocols| GatedProtocols { open, protocols })
+        let (admission, lacks_ping) =
+            (self.access.peer.admission(), self.access.lacks_ping.load(Ordering::Acquire));
+        self.handler.listen_protocol().map_upgrade(|protocols| GatedProtocols {
+            admission,
+            lacks_ping,
+            protocols,
+        })
     }
 
     fn connection_keep_alive(&self) -> bool {
-        self.access.peer.is_proven() && self.handler.connection_keep_alive()
+        self.access.peer.admission() != Admission::None && self.handler.connection_keep_alive()
     }
 
     fn poll(
@@ -217,7 +262,7 @@ impl<H: ConnectionHandler> ConnectionHandler for GatedHandler<H> {
         cx: &mut Context<'_>,
     ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, Self::OutboundOpenInfo, Self::ToBehaviour>> {
         self.access.waker.register(cx.waker());
-        if !self.access.peer.is_proven() {
+        if self.access.peer.admission() == Admission::None {
             return Poll::Pending;
         }
         let answered = self.access.answered.load(Ordering::Acquire);

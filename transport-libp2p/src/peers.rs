@@ -21,10 +21,21 @@ use libp2p::{PeerId, noise};
 /// hundred.
 const ALLOWANCE: usize = 64 << 10;
 
+/// What a peer may use besides the link's handshake.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Admission {
+    None,
+    /// It is no member, but this node uses it as a relay.
+    Relay,
+    /// It has proven the secret.
+    Member,
+}
+
 /// A peer's state, kept while it has a connection.
 #[derive(Debug)]
 pub(crate) struct PeerState {
     proven: AtomicBool,
+    is_relay: AtomicBool,
     left: AtomicUsize,
 }
 
@@ -34,15 +45,23 @@ impl PeerState {
         self.proven.store(true, Ordering::Release);
     }
 
-    /// Whether the peer has authenticated.
-    pub(crate) fn is_proven(&self) -> bool {
-        self.proven.load(Ordering::Acquire)
+    pub(crate) fn set_relay(&self) {
+        self.is_relay.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn admission(&self) -> Admission {
+        match [&self.proven, &self.is_relay].map(|flag| flag.load(Ordering::Acquire)) {
+            [true, _] => Admission::Member,
+            [false, true] => Admission::Relay,
+            [false, false] => Admission::None,
+        }
     }
 
     /// Charges `bytes` to an unauthenticated peer's allowance, and returns `false` if that is exceeded.
     fn allows(&self, bytes: usize) -> bool {
         let take = |left: usize| left.checked_sub(bytes);
-        self.is_proven() || self.left.fetch_update(Ordering::AcqRel, Ordering::Acquire, take).is_ok()
+        self.admission() != Admission::None
+            || self.left.fetch_update(Ordering::AcqRel, Ordering::Acquire, take).is_ok()
     }
 }
 
@@ -60,7 +79,7 @@ impl Peers {
         }
         peers.retain(|_, state| state.strong_count() > 0);
         let left = AtomicUsize::new(ALLOWANCE);
-        let state = Arc::new(PeerState { proven: AtomicBool::new(false), left });
+        let state = Arc::new(PeerState { proven: false.into(), is_relay: false.into(), left });
         peers.insert(peer, Arc::downgrade(&state));
         state
     }
@@ -176,7 +195,7 @@ mod tests {
         let peers = Peers::default();
         let peer = PeerId::random();
         peers.state(peer).set_proven();
-        assert!(!peers.state(peer).is_proven());
+        assert_eq!(peers.state(peer).admission(), Admission::None);
         let other = peers.state(PeerId::random());
         assert_eq!(peers.0.lock().unwrap().len(), 1);
         drop(other);

@@ -120,7 +120,9 @@ impl From<StartError> for Failure {
             #[cfg(feature = "libp2p")]
             StartError::Libp2p(SetupError::NeedsSecret(_)) => needs_secret(&error),
             #[cfg(feature = "libp2p")]
-            StartError::Libp2p(SetupError::Address(_)) => Self::new(Exit::Usage, error.to_string()),
+            StartError::Libp2p(SetupError::Address(_))
+            | StartError::Announce { .. }
+            | StartError::Relay { .. } => Self::new(Exit::Usage, error.to_string()),
             #[cfg(feature = "libp2p")]
             StartError::Libp2p(SetupError::InUse { .. }) => {
                 Self::error(format!("{error} (--libp2p-listen MULTIADDR)"))

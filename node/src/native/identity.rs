@@ -33,13 +33,9 @@ pub(crate) fn port_kept_in(folder: &Path) -> Option<u16> {
     fs::read_to_string(folder.join(PORT)).ok()?.trim().parse().ok()
 }
 
-/// Saves the TCP port of these addresses for the next start. A failure is only logged.
-pub(crate) fn keep_port(folder: &Path, multiaddrs: &[String]) {
-    let port = multiaddrs.iter().find_map(|address| {
-        let mut parts = address.split('/').skip_while(|part| *part != "tcp");
-        parts.nth(1)?.parse::<u16>().ok()
-    });
-    if let Some(port) = port.filter(|port| port_kept_in(folder) != Some(*port))
+/// Saves the TCP port for the next start. A failure is only logged.
+pub(crate) fn keep_port(folder: &Path, port: u16) {
+    if port_kept_in(folder) != Some(port)
         && let Err(error) = write(&folder.join(PORT), format!("{port}\n").as_bytes())
     {
         tracing::warn!(%error, "cannot save the libp2p port for the next start");
@@ -82,15 +78,10 @@ mod tests {
     }
 
     #[test]
-    fn the_port_is_the_one_of_the_addresses() {
+    fn a_saved_port_is_read_again() {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(port_kept_in(folder.path()), None);
-        keep_port(
-            folder.path(),
-            &["/ip4/10.0.0.1/udp/7/quic-v1/p2p/x".into(), "/ip4/10.0.0.1/tcp/8/p2p/x".into()],
-        );
-        assert_eq!(port_kept_in(folder.path()), Some(8));
-        keep_port(folder.path(), &[]);
+        keep_port(folder.path(), 8);
         assert_eq!(port_kept_in(folder.path()), Some(8));
         fs::write(folder.path().join(PORT), "garbage").unwrap();
         assert_eq!(port_kept_in(folder.path()), None);

@@ -7,12 +7,14 @@ use std::task::{Context, Poll, ready};
 use paxoskv_core::Transport;
 use paxoskv_core::transport::{CloseReason, Event, Joined, LinkId};
 #[cfg(feature = "libp2p")]
-pub(crate) use paxoskv_transport_libp2p::Libp2pTransport;
+pub(crate) use paxoskv_transport_libp2p::{Behaviour, Libp2pTransport};
 use paxoskv_transport_ws::capacity::ThrottledLog;
 use paxoskv_transport_ws::{Tls, WsTransport};
 
 #[cfg(not(feature = "libp2p"))]
 pub(crate) type Libp2pTransport = paxoskv_core::transport::NoTransport;
+#[cfg(not(feature = "libp2p"))]
+pub(crate) type Behaviour = std::convert::Infallible;
 
 /// The maximum number of remembered addresses. The oldest is evicted first.
 const MAX_KNOWN: usize = 256;

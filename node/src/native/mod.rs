@@ -7,6 +7,8 @@ mod copied;
 mod folder;
 #[cfg(feature = "libp2p")]
 mod identity;
+#[cfg(feature = "libp2p")]
+mod libp2p;
 mod links;
 mod loading;
 mod problems;
@@ -68,7 +70,7 @@ pub fn native(cluster: impl Into<String>) -> NativeBuilder {
         links: WsConfig::default(),
         by_ws: true,
         #[cfg(feature = "libp2p")]
-        libp2p: Libp2p::default(),
+        libp2p: libp2p::Libp2p::default(),
         settings: Settings::default(),
         routes: Router::new(),
         #[cfg(feature = "_http")]
@@ -87,6 +89,8 @@ enum Listen {
     Default,
     Address(String),
     Listener(TcpListener),
+    #[cfg(feature = "libp2p")]
+    Nowhere,
 }
 
 /// A builder for a [`NativeNode`], created by [`native`].
@@ -111,19 +115,11 @@ pub struct NativeBuilder {
     /// Whether seats are linked over WebSocket.
     by_ws: bool,
     #[cfg(feature = "libp2p")]
-    libp2p: Libp2p,
+    libp2p: libp2p::Libp2p,
     settings: Settings,
     routes: Router,
     #[cfg(feature = "_http")]
     http: bool,
-}
-
-/// The configuration of libp2p.
-#[cfg(feature = "libp2p")]
-#[derive(Default)]
-struct Libp2p {
-    wanted: bool,
-    listen: Vec<String>,
 }
 
 impl NativeBuilder {
@@ -267,35 +263,6 @@ impl NativeBuilder {
     pub fn max_open_files(mut self, files: usize) -> Self {
         self.max_open_files = files;
         self
-    }
-
-    /// Enables libp2p (TCP, QUIC and WebSocket) in addition to the WebSocket transport.
-    ///
-    /// With libp2p, nodes discover each other on the local network, and nodes that cannot connect directly are relayed
-    /// by others. A cluster may mix nodes with and without libp2p.
-    #[cfg(feature = "libp2p")]
-    pub fn libp2p(mut self) -> Self {
-        self.libp2p.wanted = true;
-        self
-    }
-
-    /// Adds a libp2p listen address. Implies [`libp2p`](Self::libp2p).
-    ///
-    /// By default, a seat listens on `/ip4/0.0.0.0/tcp/0` if it has a secret and on a loopback port otherwise, and an
-    /// observer does not listen.
-    #[cfg(feature = "libp2p")]
-    pub fn libp2p_listen(mut self, multiaddr: impl Into<String>) -> Self {
-        self.libp2p.listen.push(multiaddr.into());
-        self.libp2p()
-    }
-
-    /// Connects to other seats only over [`libp2p`](Self::libp2p).
-    ///
-    /// Observers can still connect to the node's listen address over WebSocket.
-    #[cfg(feature = "libp2p")]
-    pub fn libp2p_only(mut self) -> Self {
-        self.by_ws = false;
-        self.libp2p()
     }
 
     /// Allows web pages from an origin, such as `https://example.org`, to connect. Call it once for each origin.

@@ -102,6 +102,11 @@ impl NativeNode {
             std::iter::once(transport.outstanding()).chain(over_libp2p).collect()
         };
         let multiaddrs = libp2p.as_ref().map_or_else(Vec::new, Transport::addresses);
+        #[cfg(feature = "libp2p")]
+        let listeners =
+            libp2p.iter().flat_map(Libp2pTransport::listeners).map(|way| way.to_string()).collect();
+        #[cfg(not(feature = "libp2p"))]
+        let listeners = Vec::new();
         let known = Known::default();
         let given = join.iter().cloned().collect();
         let transport = Links::new(transport, by_ws, libp2p, given, known.clone());
@@ -128,7 +133,7 @@ impl NativeNode {
             tls.has_certificate().then(|| tokio::spawn(problems::report(cluster.clone(), tls.clone())));
         let server = listener.map(|listener| tokio::spawn(budget.server(tls).serve(listener, app)));
         let (ended, end) = watch::channel(None);
-        let resources = Resources { server, multiaddrs: multiaddrs.clone(), folder: folder.clone() };
+        let resources = Resources { server, multiaddrs: listeners, folder: folder.clone() };
         let handle = cluster.clone();
         tokio::spawn(async move {
             // The result is sent even if the driver panics. The node then counts as closed.
@@ -209,9 +214,10 @@ impl NativeNode {
         self.tls_failures.first()
     }
 
-    /// Returns the node's libp2p listen addresses at startup, including its peer ID.
+    /// Returns the node's libp2p addresses at startup, including its peer ID: those that it announces, those through
+    /// its relays, and those on which it listens.
     ///
-    /// The slice is empty if the node does not listen over libp2p.
+    /// The slice is empty if there are none, as in an application's swarm.
     pub fn multiaddrs(&self) -> &[String] {
         &self.multiaddrs
     }

@@ -6,6 +6,7 @@ use paxoskv_core::storage::Capacity;
 use paxoskv_core::{Cluster, Error, Seat, Storage};
 use paxoskv_links::LinkSettings;
 use paxoskv_transport_ws::{Tls, WsConfig};
+use tokio::net::TcpListener;
 
 #[cfg(feature = "libp2p")]
 use super::addresses::default_multiaddr;
@@ -13,6 +14,7 @@ use super::addresses::{bind, default_address, default_to_tls, loopback_seats};
 use super::budget::{Budget, Uses};
 #[cfg(feature = "disk")]
 use super::folder::data_folder;
+use super::links::Behaviour;
 use super::running::{Kept, NativeNode, Parts};
 use super::start_error::StartError;
 use super::{Keep, Listen, NativeBuilder};
@@ -33,18 +35,17 @@ impl NativeBuilder {
     /// Returns a [`StartError`] if the configuration is invalid, or the listen address or data directory cannot be
     /// used. That includes a directory that is damaged, or belongs to another seat or cluster. Unreachable peers are
     /// not an error, because they may start later.
-    pub async fn start(mut self) -> Result<NativeNode, StartError> {
+    pub async fn start(self) -> Result<NativeNode, StartError> {
+        Ok(self.start_parts().await?.0)
+    }
+
+    /// Also returns the behaviour, if the node runs in an application's swarm.
+    pub(super) async fn start_parts(mut self) -> Result<(NativeNode, Option<Behaviour>), StartError> {
         let size = self.cluster_size.or(self.seat.map(|_| CLUSTER_SIZE));
         let seats = if self.spare || self.no_bootstrap { Seat::MAX } else { size.unwrap_or(CLUSTER_SIZE) };
         let seat = self.seat.map(|n| seat_of(n, seats)).transpose()?;
         let tls = self.load_tls().await?;
-        let listen = std::mem::replace(&mut self.listen, Listen::Default);
-        let listener = match (listen, seat) {
-            (Listen::Listener(listener), _) => Some(listener),
-            (Listen::Address(address), _) => Some(bind(&address, self.secret.is_some()).await?),
-            (Listen::Default, Some(seat)) => Some(bind(&default_address(seat), true).await?),
-            (Listen::Default, None) => None,
-        };
+        let listener = self.bind(seat).await?;
         let budget = self.budget();
         let kept = self.open_store(seat).await?;
         let size_or_usual = size.unwrap_or(CLUSTER_SIZE).max(seat.map_or(0, Seat::get));
@@ -77,9 +78,10 @@ impl NativeBuilder {
             builder = builder.no_bootstrap();
         }
         #[cfg(feature = "libp2p")]
-        let libp2p = self.start_libp2p(seat, kept.path(), &budget).await?;
+        let (libp2p, behaviour) =
+            self.start_libp2p(seat, kept.path(), budget.limit_libp2p(self.link_settings())).await?;
         #[cfg(not(feature = "libp2p"))]
-        let libp2p = None;
+        let (libp2p, behaviour) = (None, None);
         let links = budget.limit_ws(WsConfig { link: self.link_settings(), ..self.links });
         #[cfg(feature = "_http")]
         let http = self.http.then_some((self.secret, self.settings.max_value));
@@ -99,7 +101,18 @@ impl NativeBuilder {
             #[cfg(feature = "_http")]
             http,
         };
-        NativeNode::start(builder, parts)?.opened().await
+        Ok((NativeNode::start(builder, parts)?.opened().await?, behaviour))
+    }
+
+    async fn bind(&mut self, seat: Option<Seat>) -> Result<Option<TcpListener>, StartError> {
+        Ok(match (std::mem::replace(&mut self.listen, Listen::Default), seat) {
+            (Listen::Listener(listener), _) => Some(listener),
+            (Listen::Address(address), _) => Some(bind(&address, self.secret.is_some()).await?),
+            (Listen::Default, Some(seat)) => Some(bind(&default_address(seat), true).await?),
+            (Listen::Default, None) => None,
+            #[cfg(feature = "libp2p")]
+            (Listen::Nowhere, _) => None,
+        })
     }
 
     async fn load_tls(&self) -> Result<Tls, StartError> {
@@ -201,52 +214,6 @@ impl NativeBuilder {
         }
         link.with_max_frame(self.settings.max_frame)
     }
-
-    #[cfg(feature = "libp2p")]
-    async fn start_libp2p(
-        &self,
-        seat: Option<Seat>,
-        folder: Option<&std::path::Path>,
-        budget: &Budget,
-    ) -> Result<Option<paxoskv_transport_libp2p::Libp2pTransport>, StartError> {
-        use paxoskv_core::Transport;
-        use paxoskv_transport_libp2p::{Identity, Libp2pConfig, Libp2pTransport, SetupError};
-
-        if !self.libp2p.wanted {
-            return Ok(None);
-        }
-        let identity = match folder {
-            Some(folder) => super::identity::kept_in(folder)?,
-            None => Identity::generate(),
-        };
-        let kept = folder.and_then(super::identity::port_kept_in);
-        let listen = |port: u16| match seat {
-            _ if !self.libp2p.listen.is_empty() => self.libp2p.listen.clone(),
-            Some(_) if self.secret.is_some() => vec![format!("/ip4/0.0.0.0/tcp/{port}")],
-            Some(seat) => vec![default_multiaddr(seat)],
-            None => Vec::new(),
-        };
-        let config = |port| Libp2pConfig {
-            identity: identity.clone(),
-            cluster: self.cluster.clone(),
-            listen: listen(port),
-            secret: self.secret.clone(),
-            link: budget.limit_libp2p(self.link_settings()),
-            ..Libp2pConfig::default()
-        };
-        let given = !self.libp2p.listen.is_empty() || self.secret.is_none();
-        let transport = match Libp2pTransport::new(config(kept.unwrap_or(0))).await {
-            // Another process has taken the saved port.
-            Err(SetupError::InUse { .. }) if kept.is_some() && !given => {
-                Libp2pTransport::new(config(0)).await?
-            }
-            started => started?,
-        };
-        if let Some(folder) = folder.filter(|_| !given) {
-            super::identity::keep_port(folder, &transport.addresses());
-        }
-        Ok(Some(transport))
-    }
 }
 
 fn warn_if_unsafe(quota: u64, kept: &Kept) {
@@ -271,8 +238,6 @@ fn seat_of(n: u8, size: u8) -> Result<Seat, StartError> {
 
 #[cfg(test)]
 mod tests {
-    use tokio::net::TcpListener;
-
     use super::*;
     use crate::native;
 

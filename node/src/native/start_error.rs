@@ -69,6 +69,24 @@ pub enum StartError {
         /// The underlying error message.
         reason: String,
     },
+    /// An address to announce is malformed, or cannot lead to this node.
+    #[cfg(feature = "libp2p")]
+    #[error("cannot announce {address:?}: {reason}")]
+    Announce {
+        /// The address.
+        address: String,
+        /// What is wrong with it.
+        reason: String,
+    },
+    /// A relay's address is malformed.
+    #[cfg(feature = "libp2p")]
+    #[error("cannot use the relay {address:?}: {reason}")]
+    Relay {
+        /// The address.
+        address: String,
+        /// What is wrong with it.
+        reason: String,
+    },
     /// The libp2p transport cannot be set up.
     #[cfg(feature = "libp2p")]
     #[error(transparent)]

@@ -3,21 +3,21 @@
 //! A browser can dial WebSockets but not listen. Peers reach it through a relay that it is linked to.
 
 use libp2p::swarm::NetworkBehaviour;
-use libp2p::{Swarm, SwarmBuilder, Transport, identify, ping, relay, yamux};
+use libp2p::{Multiaddr, Swarm, SwarmBuilder, Transport, identify, ping, relay, yamux};
 
-use super::config::{Libp2pConfig, SetupError};
 use super::events::DriverEvent;
 use super::socket::WebSockets;
-use super::timeouts;
+use crate::behaviour::Behaviour;
+use crate::config::{Libp2pConfig, SetupError};
 use crate::members::Members;
 use crate::peers::Peers;
-use crate::streams::Streams;
+use crate::timeouts;
 
 /// The root behaviour. Fields are consulted in order when admitting a connection.
 #[derive(NetworkBehaviour)]
-pub(super) struct Behaviour {
-    pub(super) streams: Streams,
+pub(super) struct Root {
     pub(super) members: Members<Offers>,
+    pub(super) paxoskv: Behaviour,
 }
 
 /// The member-only protocols.
@@ -28,18 +28,28 @@ pub(super) struct Offers {
     relay_client: relay::client::Behaviour,
 }
 
-impl From<BehaviourEvent> for DriverEvent {
-    fn from(event: BehaviourEvent) -> Self {
+impl From<RootEvent> for DriverEvent {
+    fn from(event: RootEvent) -> Self {
         match event {
-            BehaviourEvent::Streams(event) => Self::Stream(event),
-            BehaviourEvent::Members(OffersEvent::Ping(event)) => event.into(),
-            BehaviourEvent::Members(_) => Self::Nothing,
+            RootEvent::Paxoskv(event) => Self::Paxoskv(event),
+            RootEvent::Members(OffersEvent::Ping(event)) => event.into(),
+            RootEvent::Members(OffersEvent::RelayClient(event)) => Self::Relay(event),
+            RootEvent::Members(OffersEvent::Identify(_)) => Self::Nothing,
         }
     }
 }
 
+/// No port is free in a browser.
+pub(super) fn check_free(address: &Multiaddr) -> Result<(), SetupError> {
+    Err(SetupError::Listen { address: address.clone(), reason: "a browser cannot listen".into() })
+}
+
 /// Builds the swarm, which cannot listen.
-pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behaviour>, SetupError> {
+pub(super) fn swarm(
+    config: &Libp2pConfig,
+    peers: &Peers,
+    paxoskv: Behaviour,
+) -> Result<Swarm<Root>, SetupError> {
     let failed = |what: &str, error: &dyn std::fmt::Display| SetupError::System(format!("{what}: {error}"));
     let builder = SwarmBuilder::with_existing_identity(config.identity.key_pair().clone())
         .with_wasm_bindgen()
@@ -52,8 +62,8 @@ pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behavi
         .map_err(|error| failed("WebSocket", &error))?
         .with_relay_client(peers.guard(), yamux::Config::default)
         .map_err(|error| failed("relays", &error))?
-        .with_behaviour(|key, relay_client| Behaviour {
-            streams: Streams::new(config.link.max_handshakes, peers),
+        .with_behaviour(|key, relay_client| Root {
+            paxoskv,
             members: Members::new(
                 Offers {
                     identify: identify::Behaviour::new(
@@ -68,6 +78,7 @@ pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behavi
                     relay_client,
                 },
                 peers,
+                config.link.max_handshakes,
             ),
         })
         .map_err(|error| failed("libp2p", &error))?;

@@ -1,27 +1,25 @@
-//! Behaviour events in a platform-independent form, for the driver.
+//! The behaviours' events in a platform-independent form, for the driver.
 
-use libp2p::ping;
 use libp2p::swarm::ConnectionId;
+use libp2p::{ping, relay};
+
 #[cfg(not(target_family = "wasm"))]
-use libp2p::{Multiaddr, PeerId};
+use crate::address::Address;
+use crate::behaviour::Event;
 
-use crate::streams;
-
-#[allow(clippy::large_enum_variant, reason = "there is one at a time, and it is handled at once")]
 pub(super) enum DriverEvent {
-    /// A link stream opened or failed to open.
-    Stream(streams::Event),
+    Paxoskv(Event),
+    Relay(relay::client::Event),
     /// mDNS discovered these nodes.
     #[cfg(not(target_family = "wasm"))]
-    Found(Vec<(PeerId, Multiaddr)>),
+    Found(Vec<Address>),
     /// These mDNS records expired.
     #[cfg(not(target_family = "wasm"))]
-    Expired(Vec<(PeerId, Multiaddr)>),
+    Expired(Vec<Address>),
+    /// The peer on this connection does not serve ping.
+    LacksPing(ConnectionId),
     /// A ping on this connection failed.
     Silent(ConnectionId),
-    /// AutoNAT found one of this node's addresses unreachable.
-    #[cfg(not(target_family = "wasm"))]
-    Unreachable,
     /// An event that the driver ignores.
     Nothing,
 }
@@ -29,7 +27,8 @@ pub(super) enum DriverEvent {
 impl From<ping::Event> for DriverEvent {
     fn from(event: ping::Event) -> Self {
         match event.result {
-            Ok(_) | Err(ping::Failure::Unsupported) => Self::Nothing,
+            Ok(_) => Self::Nothing,
+            Err(ping::Failure::Unsupported) => Self::LacksPing(event.connection),
             Err(error) => {
                 tracing::debug!(peer = %event.peer, %error, "ping failed");
                 Self::Silent(event.connection)

@@ -1,30 +1,25 @@
-//! The swarm and its links, on Tokio or in a browser.
+//! The transport's own swarm, on Tokio or in a browser.
 //!
-//! The core polls [`Libp2pTransport`]. Background tasks do the I/O and communicate with it through bounded queues.
+//! It runs the same [`Behaviour`](crate::Behaviour) as an application would, and does what is otherwise left to the
+//! application: it listens, finds peers, uses relays and closes connections.
 //!
 //! | File | Contents |
 //! |---|---|
-//! | `transport` | The handle that the core polls |
-//! | `config` | Configuration |
-//! | `driver` | The task that runs the swarm |
+//! | `start` | Creates the swarm and its task |
+//! | `driver` | That task |
 //! | `native`, `browser` | Each platform's behaviours and transports |
-//! | `dials`, `handshakes`, `timeouts` | Limits on the number and duration of handshakes |
-//! | `events` | Behaviour events for the driver |
-//! | `socket` | A libp2p transport over browser WebSockets |
-//! | `targets` | Dial targets and their schedule |
+//! | `events` | Their events for the driver |
 //! | `relays` | Relay reservations |
-//! | `link`, `report` | A link's task and its reports to the driver |
-//! | `hub` | Shared state |
+//! | `dials`, `handshakes` | Limits on the number and duration of handshakes |
+//! | `resolver` | Host names |
+//! | `socket` | A libp2p transport over browser WebSockets |
 
-mod config;
 #[cfg(not(target_family = "wasm"))]
 mod dials;
 mod driver;
 mod events;
 #[cfg(not(target_family = "wasm"))]
 mod handshakes;
-mod hub;
-mod link;
 #[cfg(target_family = "wasm")]
 #[path = "browser.rs"]
 mod platform;
@@ -32,12 +27,8 @@ mod platform;
 #[path = "native.rs"]
 mod platform;
 mod relays;
-mod report;
+#[cfg(not(target_family = "wasm"))]
+mod resolver;
 #[cfg(target_family = "wasm")]
 mod socket;
-mod targets;
-mod timeouts;
-mod transport;
-
-pub use config::{Libp2pConfig, SetupError};
-pub use transport::Libp2pTransport;
+mod start;

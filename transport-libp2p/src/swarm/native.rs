@@ -1,5 +1,7 @@
 //! The behaviours and swarm for native targets.
 
+use std::io;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use libp2p::connection_limits::{self, ConnectionLimits};
@@ -7,23 +9,27 @@ use libp2p::core::muxing::StreamMuxerBox;
 use libp2p::core::transport::Boxed;
 use libp2p::core::upgrade::Version;
 use libp2p::identity::Keypair;
-use libp2p::swarm::NetworkBehaviour;
+use libp2p::multiaddr::Protocol;
+use libp2p::swarm::behaviour::ExternalAddrConfirmed;
 use libp2p::swarm::behaviour::toggle::Toggle;
+use libp2p::swarm::{FromSwarm, NetworkBehaviour};
 use libp2p::{
-    PeerId, Swarm, SwarmBuilder, Transport, autonat, dcutr, dns, identify, mdns, noise, ping, relay, tcp,
-    websocket, yamux,
+    Multiaddr, PeerId, Swarm, SwarmBuilder, Transport, autonat, dcutr, identify, mdns, noise, ping, relay,
+    tcp, websocket, yamux,
 };
 use paxoskv_links::LinkSettings;
+use socket2::{Domain, Socket, Type};
 
-use super::config::{Libp2pConfig, SetupError};
 use super::dials::Dials;
 use super::events::DriverEvent;
 use super::handshakes::Handshakes;
-use super::timeouts;
-use crate::address::is_loopback;
+use super::resolver::Resolving;
+use crate::address::{Address, is_loopback, is_relayed, is_scoped};
+use crate::behaviour::{Behaviour, MEMBER_CIRCUIT};
+use crate::config::{Libp2pConfig, SetupError};
 use crate::members::Members;
 use crate::peers::Peers;
-use crate::streams::Streams;
+use crate::timeouts;
 
 /// The maximum number of streams per connection: one for the link, and some for the member-only protocols.
 const MAX_STREAMS: u16 = 64;
@@ -39,11 +45,12 @@ const MAX_RELAYED_PER_PEER: usize = 32;
 
 /// The root behaviour. Fields are consulted in order when admitting a connection.
 #[derive(NetworkBehaviour)]
-pub(super) struct Behaviour {
+pub(super) struct Root {
     limits: connection_limits::Behaviour,
-    pub(super) streams: Streams,
     pub(super) members: Members<Offers>,
+    pub(super) paxoskv: Behaviour,
     mdns: Toggle<mdns::tokio::Behaviour>,
+    mdns_ipv6: Toggle<mdns::tokio::Behaviour>,
 }
 
 /// The member-only protocols.
@@ -53,27 +60,22 @@ pub(super) struct Offers {
     ping: ping::Behaviour,
     relay_server: Toggle<relay::Behaviour>,
     relay_client: relay::client::Behaviour,
-    reachable: Toggle<autonat::v2::client::Behaviour>,
+    /// Nodes of protocol version 9 ask whether they need a relay.
     tell_reachable: autonat::v2::server::Behaviour,
     hole_punching: dcutr::Behaviour,
 }
 
-impl From<BehaviourEvent> for DriverEvent {
-    fn from(event: BehaviourEvent) -> Self {
+impl From<RootEvent> for DriverEvent {
+    fn from(event: RootEvent) -> Self {
         match event {
-            BehaviourEvent::Streams(event) => Self::Stream(event),
-            BehaviourEvent::Mdns(mdns::Event::Discovered(found)) => Self::Found(found),
-            BehaviourEvent::Mdns(mdns::Event::Expired(expired)) => Self::Expired(expired),
-            BehaviourEvent::Members(OffersEvent::Ping(event)) => event.into(),
-            BehaviourEvent::Members(OffersEvent::Reachable(autonat::v2::client::Event {
-                tested_addr,
-                result,
-                ..
-            })) => {
-                tracing::debug!(address = %tested_addr, reachable = result.is_ok(), "reachability probe finished");
-                if result.is_err() { Self::Unreachable } else { Self::Nothing }
-            }
-            BehaviourEvent::Members(OffersEvent::HolePunching(event)) => {
+            RootEvent::Paxoskv(event) => Self::Paxoskv(event),
+            RootEvent::Mdns(event) | RootEvent::MdnsIpv6(event) => match event {
+                mdns::Event::Discovered(found) => Self::Found(dialable(found)),
+                mdns::Event::Expired(expired) => Self::Expired(dialable(expired)),
+            },
+            RootEvent::Members(OffersEvent::Ping(event)) => event.into(),
+            RootEvent::Members(OffersEvent::RelayClient(event)) => Self::Relay(event),
+            RootEvent::Members(OffersEvent::HolePunching(event)) => {
                 tracing::debug!(peer = %event.remote_peer_id, result = ?event.result, "hole punching finished");
                 Self::Nothing
             }
@@ -82,8 +84,57 @@ impl From<BehaviourEvent> for DriverEvent {
     }
 }
 
+/// Any machine on the network can announce an address, so each is validated.
+fn dialable(found: Vec<(PeerId, Multiaddr)>) -> Vec<Address> {
+    let parsed = found
+        .into_iter()
+        .filter_map(|(peer, way)| Some(Address { peer: Some(peer), ..way.to_string().parse().ok()? }));
+    parsed.filter(|address| !is_scoped(&address.way) && !is_relayed(&address.way)).collect()
+}
+
+/// Gives the relay the addresses that it must name in each reservation. If they were the swarm's external addresses,
+/// hole punching would not get them.
+pub(super) fn offer_listeners(swarm: &mut Swarm<Root>) {
+    for addr in swarm.listeners().filter(|way| !is_relayed(way)).cloned().collect::<Vec<_>>() {
+        let confirmed = FromSwarm::ExternalAddrConfirmed(ExternalAddrConfirmed { addr: &addr });
+        swarm.behaviour_mut().members.inner.relay_server.on_swarm_event(confirmed);
+    }
+}
+
+/// Checks that a port is free. The swarm's own sockets would silently share it with another process.
+pub(super) fn check_free(address: &Multiaddr) -> Result<(), SetupError> {
+    let mut parts = address.iter();
+    let ip = match parts.next() {
+        Some(Protocol::Ip4(ip)) => ip.into(),
+        Some(Protocol::Ip6(ip)) => ip.into(),
+        _ => return Ok(()),
+    };
+    let (kind, at) = match parts.next() {
+        Some(Protocol::Tcp(port)) => (Type::STREAM, SocketAddr::new(ip, port)),
+        Some(Protocol::Udp(port)) => (Type::DGRAM, SocketAddr::new(ip, port)),
+        _ => return Ok(()),
+    };
+    let bound = Socket::new(Domain::for_address(at), kind, None).and_then(|socket| {
+        // Like libp2p's listeners, it leaves the IPv4 port alone.
+        if at.is_ipv6() {
+            socket.set_only_v6(true)?;
+        }
+        // Connections that are closing do not count. On Windows this option would let two processes share the port.
+        socket.set_reuse_address(kind == Type::STREAM && cfg!(not(windows)))?;
+        socket.bind(&at.into())
+    });
+    bound.map_err(|error| match error.kind() {
+        io::ErrorKind::AddrInUse => SetupError::InUse { address: address.clone() },
+        _ => SetupError::Listen { address: address.clone(), reason: error.to_string() },
+    })
+}
+
 /// Builds the swarm, without listeners.
-pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behaviour>, SetupError> {
+pub(super) fn swarm(
+    config: &Libp2pConfig,
+    peers: &Peers,
+    paxoskv: Behaviour,
+) -> Result<Swarm<Root>, SetupError> {
     let failed = |what: &str, error: &dyn std::fmt::Display| SetupError::System(format!("{what}: {error}"));
     let key = config.identity.key_pair();
     let transport = transport(key, peers, &config.link).map_err(|error| failed("Noise", &error))?;
@@ -94,7 +145,7 @@ pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behavi
     let builder = builder
         .with_relay_client(peers.guard(), muxer)
         .map_err(|error| failed("relays", &error))?
-        .with_behaviour(|_, relay_client| behaviour(config, peers, relay_client).map_err(Box::from))
+        .with_behaviour(|_, relay_client| root(config, peers, relay_client, paxoskv).map_err(Box::from))
         .map_err(|error| failed("multicast DNS", &error))?;
     // A link keeps its connection alive, so an idle connection is a failed or redundant one.
     let idle = config.link.handshake_timeout;
@@ -114,7 +165,7 @@ fn transport(
 ) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
     let tcp = || responsive_tcp(settings.handshake_timeout);
     let guard = peers.guard()(key)?;
-    let direct = || {
+    let direct = {
         let direct = tcp().upgrade(Version::V1Lazy).authenticate(guard.clone()).multiplex(muxer()).boxed();
         #[cfg(feature = "quic")]
         let direct = {
@@ -125,9 +176,9 @@ fn transport(
         };
         direct
     };
-    let direct = resolving(direct);
+    let direct = Resolving::new(direct.boxed());
     // WebSocket comes first, because TLS needs the host name and the resolver accepts every address.
-    let sockets = websocket::Config::new(resolving(tcp));
+    let sockets = websocket::Config::new(Resolving::new(tcp()));
     let sockets = sockets.upgrade(Version::V1Lazy).authenticate(guard).multiplex(muxer()).boxed();
     Ok(sockets.or_transport(direct).map(|either, _| either.into_inner()).boxed())
 }
@@ -139,18 +190,9 @@ fn responsive_tcp(timeout: Duration) -> Boxed<tcp::tokio::TcpStream> {
         if endpoint.is_listener() {
             tokio::time::timeout(timeout, socket.0.peek(&mut [0])).await??;
         }
-        Ok::<_, std::io::Error>(socket)
+        Ok::<_, io::Error>(socket)
     });
     Dials::new(tcp.boxed(), timeout).boxed()
-}
-
-/// Adds name resolution to a transport. Without name servers, IP addresses and the hosts file still work.
-fn resolving<T>(inner: impl Fn() -> T) -> dns::tokio::Transport<T> {
-    dns::tokio::Transport::system(inner()).unwrap_or_else(|error| {
-        tracing::info!(%error, "libp2p runs without DNS");
-        let no_servers = dns::ResolverConfig::from_parts(None, Vec::new(), Vec::new());
-        dns::tokio::Transport::custom(inner(), no_servers, dns::ResolverOpts::default())
-    })
 }
 
 fn muxer() -> yamux::Config {
@@ -174,11 +216,12 @@ fn quic_config(key: &Keypair, settings: &LinkSettings) -> libp2p::quic::Config {
     quic
 }
 
-fn behaviour(
+fn root(
     config: &Libp2pConfig,
     peers: &Peers,
     relay_client: relay::client::Behaviour,
-) -> Result<Behaviour, std::io::Error> {
+    paxoskv: Behaviour,
+) -> Result<Root, io::Error> {
     let me = config.identity.peer_id();
     let links = u32::try_from(config.link.max_links).unwrap_or(u32::MAX);
     let handshakes = u32::try_from(config.link.max_handshakes).unwrap_or(u32::MAX);
@@ -197,25 +240,23 @@ fn behaviour(
         ),
         relay_server: config.relay.then(|| relay_server(me)).into(),
         relay_client,
-        // A node without listeners has no addresses to probe.
-        reachable: (!config.listen.is_empty()).then(autonat::v2::client::Behaviour::default).into(),
         tell_reachable: autonat::v2::server::Behaviour::default(),
         hole_punching: dcutr::Behaviour::new(me),
     };
-    let beyond = config.listen.iter().filter_map(|text| text.parse().ok()).any(|way| !is_loopback(&way));
-    let mdns = (config.mdns && beyond).then(|| {
-        let settings = mdns::Config {
-            query_interval: Duration::from_secs(60),
-            ttl: Duration::from_secs(180),
-            ..mdns::Config::default()
-        };
-        mdns::tokio::Behaviour::new(settings, me)
-    });
-    Ok(Behaviour {
+    let listeners = config.listen.iter().filter_map(|text| text.trim().parse::<Multiaddr>().ok());
+    let beyond: Vec<Multiaddr> = listeners.filter(|way| config.mdns && !is_loopback(way)).collect();
+    let has_ipv6 = beyond.iter().any(|way| matches!(way.iter().next(), Some(Protocol::Ip6(_))));
+    let discovery = |enable_ipv6| {
+        // A network that comes up late is noticed with the next query.
+        let (query_interval, ttl) = (Duration::from_secs(20), Duration::from_secs(180));
+        mdns::tokio::Behaviour::new(mdns::Config { query_interval, ttl, enable_ipv6 }, me)
+    };
+    Ok(Root {
         limits: connection_limits::Behaviour::new(limits),
-        streams: Streams::new(config.link.max_handshakes, peers),
-        members: Members::new(offers, peers),
-        mdns: mdns.transpose()?.into(),
+        members: Members::new(offers, peers, config.link.max_handshakes),
+        paxoskv,
+        mdns: (!beyond.is_empty()).then(|| discovery(false)).transpose()?.into(),
+        mdns_ipv6: has_ipv6.then(|| discovery(true)).transpose()?.into(),
     })
 }
 
@@ -236,8 +277,7 @@ fn relayed() -> relay::Config {
         reservation_rate_limiters: Vec::new(),
         max_circuits: MAX_RELAYED,
         max_circuits_per_peer: MAX_RELAYED_PER_PEER,
-        // A relayed link reconnects after a year.
-        max_circuit_duration: Duration::from_secs(365 * 24 * 60 * 60),
+        max_circuit_duration: MEMBER_CIRCUIT,
         max_circuit_bytes: 0,
         circuit_src_rate_limiters: Vec::new(),
         ..relay::Config::default()

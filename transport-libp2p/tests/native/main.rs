@@ -1,6 +1,7 @@
 //! Links over libp2p between native nodes: one module per subject, in one binary to save compile time.
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used)]
 
+mod behaviour;
 mod help;
 mod links;
 mod refusals;

@@ -108,7 +108,7 @@ pub(crate) struct BootstrapArgs {
     /// Transports between seats [default: all in this build]
     #[arg(long, env = "PAXOSKV_TRANSPORT", value_delimiter = ',')]
     pub(crate) transport: Vec<TransportArg>,
-    /// libp2p listen address; browsers need one ending in /ws; repeatable [default: /ip4/0.0.0.0/tcp/0]
+    /// libp2p listen address; browsers need one ending in /ws; repeatable [default: any free TCP port]
     #[arg(long, env = "PAXOSKV_LIBP2P_LISTEN", value_name = "MULTIADDR", value_delimiter = ',')]
     pub(crate) libp2p_listen: Vec<String>,
     /// File with the cluster's shared secret [default: generate one]
@@ -127,6 +127,12 @@ pub(crate) struct CommonArgs {
     /// File with a second secret to accept during rotation
     #[arg(long, env = "PAXOSKV_SECOND_SECRET_FILE", value_name = "FILE")]
     pub(crate) second_secret_file: Option<PathBuf>,
+    /// Address at which other nodes reach this one over libp2p, such as a published port; repeatable
+    #[arg(long, env = "PAXOSKV_LIBP2P_ANNOUNCE", value_name = "MULTIADDR", value_delimiter = ',')]
+    pub(crate) libp2p_announce: Vec<String>,
+    /// Circuit relay through which members behind NATs meet, ending in /p2p/PEER_ID; repeatable
+    #[arg(long, env = "PAXOSKV_LIBP2P_RELAY", value_name = "MULTIADDR", value_delimiter = ',')]
+    pub(crate) libp2p_relay: Vec<String>,
     #[command(flatten)]
     pub(crate) tls: TlsArgs,
     /// Web origin that may connect, such as https://example.org; repeatable

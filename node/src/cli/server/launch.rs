@@ -77,8 +77,8 @@ pub(super) async fn start_as(
     }
     if args.transport.contains(&TransportArg::Libp2p) {
         builder = enable_libp2p(builder, args)?;
-    } else if !args.libp2p_listen.is_empty() {
-        let message = "--libp2p-listen requires --transport libp2p or ws,libp2p";
+    } else if let Some(option) = libp2p_option(args) {
+        let message = format!("{option} requires --transport libp2p or ws,libp2p");
         return Err(Failure::new(Exit::Usage, message));
     }
     // With --join, the default ports are not tried: an unrelated cluster there would refuse this node.
@@ -89,6 +89,16 @@ pub(super) async fn start_as(
         builder = builder.join(address);
     }
     Ok(builder.start().await?)
+}
+
+/// The first given option that only libp2p uses.
+fn libp2p_option(args: &NodeArgs) -> Option<&'static str> {
+    let options = [
+        ("--libp2p-listen", &args.libp2p_listen),
+        ("--libp2p-announce", &args.common.libp2p_announce),
+        ("--libp2p-relay", &args.common.libp2p_relay),
+    ];
+    options.into_iter().find(|(_, values)| !values.is_empty()).map(|(option, _)| option)
 }
 
 /// Whether `bootstrap` created the directory of seat 1, whose node then stays the founder.
@@ -130,7 +140,9 @@ fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
 fn enable_libp2p(builder: NativeBuilder, args: &NodeArgs) -> Result<NativeBuilder, Failure> {
     let with_ws = args.transport.contains(&TransportArg::Ws);
     let builder = if with_ws { builder.libp2p() } else { builder.libp2p_only() };
-    Ok(args.libp2p_listen.iter().fold(builder, |builder, address| builder.libp2p_listen(address)))
+    let builder = args.common.libp2p_announce.iter().fold(builder, NativeBuilder::libp2p_announce);
+    let builder = args.common.libp2p_relay.iter().fold(builder, NativeBuilder::libp2p_relay);
+    Ok(args.libp2p_listen.iter().fold(builder, NativeBuilder::libp2p_listen))
 }
 
 #[cfg(not(feature = "libp2p"))]

@@ -12,17 +12,17 @@ const MAX_ROUND_TRIPS: u32 = 10;
 const PROOF_ROUND_TRIPS: u32 = 4;
 
 /// The time allowed for a first attempt to establish a connection. libp2p does not report the steps of that.
-pub(super) fn to_connect(settings: &LinkSettings) -> Duration {
+pub(crate) fn to_connect(settings: &LinkSettings) -> Duration {
     settings.handshake_timeout.saturating_mul(MAX_ROUND_TRIPS)
 }
 
 /// The most that [`to_connect`] grows to. The timers inside libp2p cannot adapt, so they are set to this.
-pub(super) fn ceiling(settings: &LinkSettings) -> Duration {
+pub(crate) fn ceiling(settings: &LinkSettings) -> Duration {
     to_connect(settings).saturating_mul(MAX_TIMEOUT_FACTOR)
 }
 
 /// The time allowed for authenticating on a connection. Establishing it took at least one round trip.
-pub(super) fn to_authenticate(settings: &LinkSettings, established_in: Duration) -> Duration {
+pub(crate) fn to_authenticate(settings: &LinkSettings, established_in: Duration) -> Duration {
     let measured = established_in.saturating_mul(PROOF_ROUND_TRIPS);
     settings.handshake_timeout.saturating_add(measured).min(ceiling(settings))
 }

@@ -1,17 +1,16 @@
 //! Configuration of the transport.
 
-use std::io;
-use std::net::{IpAddr, TcpListener, UdpSocket};
+use std::str::FromStr;
 use std::time::Duration;
 
-use libp2p::Multiaddr;
 use libp2p::multiaddr::Protocol;
+use libp2p::{Multiaddr, PeerId};
 use paxoskv_links::{LinkSettings, Secret};
 
-use crate::address::is_loopback;
+use crate::address::{Address, circuit_through, is_loopback, is_relayed};
 use crate::identity::Identity;
 
-/// Configuration for a [`Libp2pTransport`](super::Libp2pTransport). The defaults suit most deployments.
+/// Configuration for a [`Libp2pTransport`](crate::Libp2pTransport) with a swarm of its own. The defaults suit most deployments.
 #[derive(Clone, Debug)]
 pub struct Libp2pConfig {
     /// This node's identity. Default: newly generated.
@@ -54,7 +53,76 @@ impl Default for Libp2pConfig {
             wait_at_relays: false,
             link: LinkSettings::default(),
             ping_interval: Duration::from_secs(10),
-            unauthenticated_pause: Duration::from_secs(60),
+            unauthenticated_pause: Self::UNAUTHENTICATED_PAUSE,
+        }
+    }
+}
+
+/// How other nodes reach this one if its listen addresses do not work for them, as behind a NAT.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Reachability {
+    /// Addresses that lead to this node, such as a published port. It announces them before those that it finds itself.
+    pub announce: Vec<Address>,
+    /// Relays at which the node keeps a reservation, and through which it tries to reach other members.
+    pub relays: Vec<Relay>,
+}
+
+impl Reachability {
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = Multiaddr> {
+        self.announce.iter().map(|address| address.way.clone()).chain(self.relays.iter().map(Relay::circuit))
+    }
+
+    pub(crate) fn check(&self, config: &Libp2pConfig) -> Result<(), SetupError> {
+        let needs_quic = |relay: &&Relay| relay.way.iter().any(|part| part == Protocol::QuicV1);
+        if let Some(relay) = self.relays.iter().find(needs_quic).filter(|_| cfg!(not(feature = "quic"))) {
+            return Err(SetupError::NoQuic(relay.way.clone()));
+        }
+        let open = self.addresses().next().filter(|_| config.secret.is_none());
+        open.map_or(Ok(()), |address| Err(SetupError::NeedsSecret(address)))
+    }
+}
+
+/// The address of a circuit relay (version 2), with its peer ID. The relay need not be a member, and cannot read the
+/// traffic.
+///
+/// ```
+/// use paxoskv_transport_libp2p::Relay;
+/// let peer = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
+/// assert!(format!("/dns4/relay.example.org/tcp/4001/p2p/{peer}").parse::<Relay>().is_ok());
+/// assert!("/dns4/relay.example.org/tcp/4001".parse::<Relay>().is_err());
+/// ```
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Relay {
+    peer: PeerId,
+    way: Multiaddr,
+}
+
+/// The error returned when a string is not the address of a relay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "expected the relay's own multiaddr with its peer ID, such as /ip4/203.0.113.1/tcp/4001/p2p/12D3KooW…"
+)]
+pub struct BadRelay;
+
+impl Relay {
+    pub(crate) fn peer(&self) -> PeerId {
+        self.peer
+    }
+
+    pub(crate) fn circuit(&self) -> Multiaddr {
+        circuit_through(self.peer, &self.way)
+    }
+}
+
+impl FromStr for Relay {
+    type Err = BadRelay;
+
+    /// The address may end with `/p2p-circuit`, as libp2p's listen addresses for relays do.
+    fn from_str(text: &str) -> Result<Self, BadRelay> {
+        match text.trim().trim_end_matches("/p2p-circuit").parse() {
+            Ok(Address { peer: Some(peer), way }) if !is_relayed(&way) => Ok(Self { peer, way }),
+            _ => Err(BadRelay),
         }
     }
 }
@@ -105,28 +173,11 @@ pub enum SetupError {
 }
 
 impl Libp2pConfig {
-    /// Parses and validates the listen addresses.
-    pub(super) fn listeners(&self) -> Result<Vec<Multiaddr>, SetupError> {
-        self.listen.iter().map(|text| self.listener(text)).collect()
-    }
+    pub(crate) const UNAUTHENTICATED_PAUSE: Duration = Duration::from_secs(60);
 
-    /// Checks that the port is free. The swarm's own sockets would silently share it with another process.
-    pub(super) fn check_free(address: &Multiaddr) -> Result<(), SetupError> {
-        let mut parts = address.iter();
-        let ip = match parts.next() {
-            Some(Protocol::Ip4(ip)) => IpAddr::V4(ip),
-            Some(Protocol::Ip6(ip)) => IpAddr::V6(ip),
-            _ => return Ok(()),
-        };
-        let bound = match parts.next() {
-            Some(Protocol::Tcp(port)) => TcpListener::bind((ip, port)).map(drop),
-            Some(Protocol::Udp(port)) => UdpSocket::bind((ip, port)).map(drop),
-            _ => Ok(()),
-        };
-        bound.map_err(|error| match error.kind() {
-            io::ErrorKind::AddrInUse => SetupError::InUse { address: address.clone() },
-            _ => SetupError::Listen { address: address.clone(), reason: error.to_string() },
-        })
+    /// Parses and validates the listen addresses.
+    pub(crate) fn listeners(&self) -> Result<Vec<Multiaddr>, SetupError> {
+        self.listen.iter().map(|text| self.listener(text)).collect()
     }
 
     fn listener(&self, text: &str) -> Result<Multiaddr, SetupError> {

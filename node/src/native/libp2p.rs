@@ -1,0 +1,236 @@
+//! A native node's libp2p: its options, and the start of its own swarm or of a behaviour for the application's.
+
+use std::net::{Ipv4Addr, Ipv6Addr, TcpListener};
+use std::path::Path;
+
+use paxoskv_core::{Error, Seat};
+use paxoskv_links::LinkSettings;
+use paxoskv_transport_libp2p::address::Address;
+use paxoskv_transport_libp2p::libp2p::PeerId;
+use paxoskv_transport_libp2p::libp2p::multiaddr::Protocol;
+use paxoskv_transport_libp2p::{
+    Behaviour, BehaviourConfig, Identity, Libp2pConfig, Libp2pTransport, Reachability, SetupError,
+};
+
+use super::addresses::default_multiaddr;
+use super::{Listen, NativeBuilder, NativeNode, StartError, identity};
+
+/// How many ports a seat tries if it may choose any.
+const PORT_TRIES: usize = 8;
+
+/// The options of libp2p.
+#[derive(Default)]
+pub(super) struct Libp2p {
+    pub(super) wanted: bool,
+    listen: Vec<String>,
+    announce: Vec<String>,
+    relays: Vec<String>,
+    identity: Option<Identity>,
+    mdns: Option<bool>,
+    relaying: Option<bool>,
+    /// The peer ID of the application's swarm, if the node runs there.
+    swarm: Option<PeerId>,
+}
+
+impl NativeBuilder {
+    /// Enables libp2p (TCP, QUIC and WebSocket) in addition to the WebSocket transport.
+    ///
+    /// With libp2p, nodes discover each other on the local network, and nodes that cannot connect directly are relayed
+    /// by others. A cluster may mix nodes with and without libp2p, if every two seats have a transport in common.
+    pub fn libp2p(mut self) -> Self {
+        self.libp2p.wanted = true;
+        self
+    }
+
+    /// Connects to other seats only over [`libp2p`](Self::libp2p).
+    ///
+    /// Observers can still connect to the node's listen address over WebSocket.
+    pub fn libp2p_only(mut self) -> Self {
+        self.by_ws = false;
+        self.libp2p()
+    }
+
+    /// Adds a libp2p listen address. Implies [`libp2p`](Self::libp2p), as do all other `libp2p_` options.
+    ///
+    /// By default, a seat with a secret listens on a free TCP port of all IPv4 and IPv6 addresses, and one without on a
+    /// loopback port. An observer does not listen.
+    pub fn libp2p_listen(mut self, multiaddr: impl Into<String>) -> Self {
+        self.libp2p.listen.push(multiaddr.into());
+        self.libp2p()
+    }
+
+    /// Adds an address at which other nodes can reach this one, such as the published port of its container.
+    pub fn libp2p_announce(mut self, multiaddr: impl Into<String>) -> Self {
+        self.libp2p.announce.push(multiaddr.into());
+        self.libp2p()
+    }
+
+    /// Adds a circuit relay, through which members behind NATs meet. The address must end with the relay's peer ID.
+    ///
+    /// The relay need not be a member. Other nodes can [`join`](Self::join) this one at the relayed address among its
+    /// [`multiaddrs`](NativeNode::multiaddrs).
+    pub fn libp2p_relay(mut self, multiaddr: impl Into<String>) -> Self {
+        self.libp2p.relays.push(multiaddr.into());
+        self.libp2p()
+    }
+
+    /// Sets whether this node relays traffic between members that cannot reach each other. Defaults to `true`.
+    pub fn libp2p_relaying(mut self, is_enabled: bool) -> Self {
+        self.libp2p.relaying = Some(is_enabled);
+        self.libp2p()
+    }
+
+    /// Sets the node's key pair, and with it its peer ID.
+    ///
+    /// By default, a seat generates one and keeps it in its data directory.
+    pub fn libp2p_identity(mut self, identity: impl Into<Identity>) -> Self {
+        self.libp2p.identity = Some(identity.into());
+        self.libp2p()
+    }
+
+    /// Sets whether to discover members on the local network with mDNS. Defaults to `true`.
+    pub fn libp2p_mdns(mut self, is_enabled: bool) -> Self {
+        self.libp2p.mdns = Some(is_enabled);
+        self.libp2p()
+    }
+
+    /// Starts the node in the application's libp2p swarm, whose peer ID is `peer`. Add the [`Behaviour`] to that swarm.
+    ///
+    /// The node links to the members among the swarm's peers. It needs a [`secret`](Self::secret), and opens no socket
+    /// unless it is given a [`listen`](Self::listen) address for HTTP and the CLI.
+    ///
+    /// # Errors
+    /// As for [`start`](Self::start). The `libp2p_` options are refused, because they belong to the swarm.
+    pub async fn start_in_swarm(mut self, peer: PeerId) -> Result<(NativeNode, Behaviour), StartError> {
+        let Libp2p { listen, announce, relays, identity, mdns, relaying, .. } = &self.libp2p;
+        let has_addresses = [listen, announce, relays].iter().any(|addresses| !addresses.is_empty());
+        if has_addresses || identity.is_some() || mdns.or(*relaying).is_some() {
+            return Err(
+                Error::invalid("a node in a swarm takes no `libp2p_` options: configure the swarm").into()
+            );
+        }
+        if self.secret.is_none() {
+            return Err(
+                Error::invalid("a node in a swarm needs a secret, because any peer can reach it").into()
+            );
+        }
+        if matches!(self.listen, Listen::Default) {
+            self.listen = Listen::Nowhere;
+        }
+        self.libp2p.swarm = Some(peer);
+        let (node, behaviour) = self.libp2p_only().start_parts().await?;
+        Ok((node, behaviour.ok_or(Error::Closed)?))
+    }
+
+    pub(super) async fn start_libp2p(
+        &self,
+        seat: Option<Seat>,
+        folder: Option<&Path>,
+        link: LinkSettings,
+    ) -> Result<(Option<Libp2pTransport>, Option<Behaviour>), StartError> {
+        match (self.libp2p.swarm, &self.secret) {
+            (Some(peer), Some(secret)) => {
+                let mut config = BehaviourConfig::new("", secret.clone());
+                (config.cluster, config.link) = (self.cluster.clone(), link);
+                let (behaviour, transport) = Behaviour::new(peer, config)?;
+                Ok((Some(transport), Some(behaviour)))
+            }
+            _ if self.libp2p.wanted => Ok((Some(self.start_own_swarm(seat, folder, link).await?), None)),
+            _ => Ok((None, None)),
+        }
+    }
+
+    async fn start_own_swarm(
+        &self,
+        seat: Option<Seat>,
+        folder: Option<&Path>,
+        link: LinkSettings,
+    ) -> Result<Libp2pTransport, StartError> {
+        let options = &self.libp2p;
+        let identity = match (&options.identity, folder) {
+            (Some(identity), _) => identity.clone(),
+            (None, Some(folder)) => identity::kept_in(folder)?,
+            (None, None) => Identity::generate(),
+        };
+        let reachability = options.reachability(identity.peer_id())?;
+        let start = |listen| {
+            let config = Libp2pConfig {
+                identity: identity.clone(),
+                cluster: self.cluster.clone(),
+                listen,
+                secret: self.secret.clone(),
+                mdns: options.mdns.unwrap_or(true),
+                relay: options.relaying.unwrap_or(true),
+                link: link.clone(),
+                ..Libp2pConfig::default()
+            };
+            Libp2pTransport::with_reachability(config, reachability.clone())
+        };
+        match seat.filter(|_| options.listen.is_empty()) {
+            None => return Ok(start(options.listen.clone()).await?),
+            Some(seat) if self.secret.is_none() => return Ok(start(vec![default_multiaddr(seat)]).await?),
+            Some(_) => {}
+        }
+        let (mut saved, mut tries) = (folder.and_then(identity::port_kept_in), 0);
+        loop {
+            let port = saved.take().map_or_else(free_port, Ok)?;
+            match start(on_all_addresses(port)).await {
+                // Another process has taken the port.
+                Err(SetupError::InUse { .. }) if tries < PORT_TRIES => tries += 1,
+                started => {
+                    let transport = started?;
+                    folder.inspect(|folder| identity::keep_port(folder, port));
+                    return Ok(transport);
+                }
+            }
+        }
+    }
+}
+
+impl Libp2p {
+    fn reachability(&self, me: PeerId) -> Result<Reachability, StartError> {
+        let mut reachability = Reachability::default();
+        for text in &self.announce {
+            let address =
+                announced(text, me).map_err(|reason| StartError::Announce { address: text.clone(), reason });
+            reachability.announce.push(address?);
+        }
+        for text in &self.relays {
+            let wrong = |error: paxoskv_transport_libp2p::BadRelay| StartError::Relay {
+                address: text.clone(),
+                reason: error.to_string(),
+            };
+            reachability.relays.push(text.parse().map_err(wrong)?);
+        }
+        Ok(reachability)
+    }
+}
+
+fn announced(text: &str, me: PeerId) -> Result<Address, String> {
+    let address = text.parse::<Address>().map_err(|error| error.to_string())?;
+    let is_wildcard = |part| match part {
+        Protocol::Ip4(ip) => ip.is_unspecified(),
+        Protocol::Ip6(ip) => ip.is_unspecified(),
+        part => matches!(part, Protocol::Tcp(0) | Protocol::Udp(0)),
+    };
+    match address.peer {
+        _ if address.way.iter().any(is_wildcard) => {
+            Err("give the host and the port that other nodes dial".into())
+        }
+        Some(peer) if peer != me => Err(format!("this node's peer ID is {me}: omit /p2p/{peer}")),
+        _ => Ok(address),
+    }
+}
+
+fn free_port() -> Result<u16, StartError> {
+    let bound = TcpListener::bind((Ipv4Addr::UNSPECIFIED, 0)).and_then(|listener| listener.local_addr());
+    bound
+        .map(|address| address.port())
+        .map_err(|source| StartError::Listen { address: "0.0.0.0:0".into(), source })
+}
+
+/// The listen addresses for a port: on IPv4, and on IPv6 if the kernel supports that.
+fn on_all_addresses(port: u16) -> Vec<String> {
+    let ipv6 = TcpListener::bind((Ipv6Addr::UNSPECIFIED, 0)).ok().map(|_| "ip6/::");
+    std::iter::once("ip4/0.0.0.0").chain(ipv6).map(|host| format!("/{host}/tcp/{port}")).collect()
+}
