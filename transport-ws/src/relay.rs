@@ -103,6 +103,7 @@ pub fn is_relayed(address: &Address) -> bool {
 
 /// Whether the address may lead to a different node next time. A host name can resolve to several machines; an IP
 /// address or a relay name cannot.
+#[cfg(target_family = "wasm")]
 pub(crate) fn may_vary(address: &Address) -> bool {
     !address.is_ip() && !is_relayed(address)
 }

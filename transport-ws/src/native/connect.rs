@@ -1,6 +1,6 @@
 //! One connection attempt: TCP, optional TLS, the WebSocket upgrade and the handshake.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use paxoskv_links::Failure;
 use paxoskv_links::goodbye::printable;
@@ -15,12 +15,26 @@ use super::link::{Ready, establish};
 use super::socket::{Gate, Socket, socket_config};
 use super::steps::Steps;
 use super::tls::{TLS_ONLY, Tls, trust};
+use super::upgrade::OBSERVED_IP;
 use crate::address::Address;
 
 /// `turn` is the number of failed attempts so far.
 pub(super) async fn connect(hub: &Hub, address: &Address, turn: u32) -> Result<Ready, Failure> {
     let steps = Steps::dialled(hub, turn);
-    establish(open(hub, address, turn, steps).await?, hub, true, steps).await
+    let Opened { socket, observed, peer } = open(hub, address, turn, steps).await?;
+    let ready = establish(socket, hub, true, steps).await?;
+    if let Some((observed, peer)) = observed.zip(peer) {
+        hub.own_ips().record_observed(observed, peer);
+    }
+    Ok(ready)
+}
+
+/// A WebSocket before the link handshake.
+pub(super) struct Opened {
+    pub(super) socket: Socket,
+    /// This node's address, as the other side claims to see it.
+    observed: Option<IpAddr>,
+    peer: Option<IpAddr>,
 }
 
 fn broken(reason: impl std::fmt::Display) -> Failure {
@@ -28,7 +42,7 @@ fn broken(reason: impl std::fmt::Display) -> Failure {
 }
 
 /// Opens a WebSocket, without running the link handshake.
-pub(super) async fn open(hub: &Hub, address: &Address, turn: u32, steps: Steps) -> Result<Socket, Failure> {
+pub(super) async fn open(hub: &Hub, address: &Address, turn: u32, steps: Steps) -> Result<Opened, Failure> {
     let found = steps.run(lookup_host((address.host.as_str(), address.port))).await?.map_err(broken)?;
     let is_own = |at: &SocketAddr| hub.is_own(&Address { tls: address.tls, ..Address::from(*at) });
     let found = in_turn(found.collect(), is_own, turn);
@@ -36,12 +50,13 @@ pub(super) async fn open(hub: &Hub, address: &Address, turn: u32, steps: Steps) 
     // Frames are small and latency-sensitive.
     tcp.set_nodelay(true).map_err(broken)?;
     if let Ok(local) = tcp.local_addr() {
-        hub.record_local(local);
+        hub.own_ips().record_local(local.ip());
     }
+    let peer = tcp.peer_addr().ok().map(|peer| peer.ip());
     let stream = if address.tls { steps.run(secure(hub, address, tcp)).await?? } else { Gate::new(tcp) };
     let config = socket_config(hub.config.max_message());
     let upgraded = steps.run(client_async_with_config(address.url(), stream, Some(config))).await?;
-    let (socket, _) = upgraded.map_err(|error| match error {
+    let (socket, response) = upgraded.map_err(|error| match error {
         Error::Http(response) if response.body().as_deref() == Some(TLS_ONLY.as_bytes()) => misconfigured(
             address,
             "the node requires TLS: connect with wss://, and --ca-file if its issuer is private",
@@ -49,7 +64,8 @@ pub(super) async fn open(hub: &Hub, address: &Address, turn: u32, steps: Steps) 
         Error::Http(response) => turned_away(&response),
         error => broken(format!("WebSocket upgrade failed: {error}")),
     })?;
-    Ok(socket)
+    let observed = response.headers().get(OBSERVED_IP).and_then(|ip| ip.to_str().ok()?.parse().ok());
+    Ok(Opened { socket, observed, peer })
 }
 
 async fn secure(hub: &Hub, address: &Address, tcp: TcpStream) -> Result<Gate, Failure> {

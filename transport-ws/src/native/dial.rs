@@ -15,7 +15,7 @@ use super::hub::{Hub, Path};
 use super::link::run;
 use super::wait::{dropped, wait};
 use crate::address::Address;
-use crate::relay::{is_relayed, may_vary};
+use crate::relay::is_relayed;
 
 /// The transport's handle to a dial task.
 pub(super) struct Dialed {
@@ -59,7 +59,7 @@ struct Dialer {
 enum Next {
     /// After a delay that grows with each failure.
     Backoff,
-    /// After the longer delay that follows a refusal, or a host name that resolved to this node.
+    /// After the longer delay that follows a refusal, or an address that has led to this node. It may move.
     Refused,
     /// As soon as this link is down.
     After(LinkId),
@@ -70,10 +70,10 @@ impl Dialer {
     async fn run(mut self) {
         let mut recent = RecentFailures::default();
         loop {
-            if self.hub.links.is_leaving() || self.hub.is_own(&self.address) {
+            if self.hub.links.is_leaving() {
                 return;
             }
-            let next = self.once().await;
+            let next = if self.hub.is_own(&self.address) { Next::Refused } else { self.once().await };
             let count_failure = || self.failures.fetch_add(1, Ordering::Relaxed);
             let delay = match next {
                 Next::Backoff => self.hub.settings().backoff(recent.count(count_failure())),
@@ -114,8 +114,12 @@ impl Dialer {
 
     fn next(&self, redial: Redial, end: &LinkEnd) -> Next {
         match redial {
-            Redial::Itself if may_vary(&self.address) => Next::Refused,
-            Redial::Itself => Next::Never,
+            Redial::Itself
+                if is_relayed(&self.address) || self.address.ip().is_some_and(|ip| ip.is_loopback()) =>
+            {
+                Next::Never
+            }
+            Redial::Itself => Next::Refused,
             Redial::Duplicate => match self.hub.links.kept_instead(end) {
                 Some(kept) => {
                     self.failures.store(0, Ordering::Relaxed);

@@ -1,6 +1,5 @@
 //! State shared by the transport and its tasks.
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -14,13 +13,11 @@ use tokio::time::Instant;
 use super::capacity::{Queue, ThrottledLog};
 use super::config::{SetupError, WsConfig};
 use super::guard::Guard;
+use super::own_ips::OwnIps;
 use super::tls::Tls;
 use super::waiting::Waiting;
 use crate::address::Address;
 use crate::relay::Name;
-
-/// The maximum number of local IP addresses to remember. Further ones are ignored.
-const MAX_LOCAL_IPS: usize = 16;
 
 /// The transport's link table.
 pub(super) type Links = paxoskv_links::Hub<Path>;
@@ -47,7 +44,7 @@ pub(super) struct Hub {
     pub(super) waiting: Waiting,
     /// This node's name at relays.
     pub(super) name: Name,
-    local_ips: Mutex<BTreeSet<IpAddr>>,
+    own_ips: Mutex<OwnIps>,
 }
 
 impl Hub {
@@ -62,7 +59,7 @@ impl Hub {
             system_roots: OnceCell::new(),
             waiting: Waiting::new(config.max_relays),
             name: Name::new(random()?, config.secret.as_ref()),
-            local_ips: Mutex::default(),
+            own_ips: Mutex::default(),
             links: Arc::new(links),
             config,
         };
@@ -73,19 +70,9 @@ impl Hub {
         &self.links.settings
     }
 
-    fn local_ips(&self) -> MutexGuard<'_, BTreeSet<IpAddr>> {
-        // The set is never left half-updated, so poisoning is harmless.
-        self.local_ips.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Records an address that this machine has.
-    pub(super) fn record_local(&self, local: SocketAddr) {
-        let ip = local.ip().to_canonical();
-        let scoped = matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local()); // Useless to peers.
-        let mut ips = self.local_ips();
-        if !scoped && !ip.is_unspecified() && ips.len() < MAX_LOCAL_IPS {
-            ips.insert(ip);
-        }
+    pub(super) fn own_ips(&self) -> MutexGuard<'_, OwnIps> {
+        // The lists are never left half-updated, so poisoning is harmless.
+        self.own_ips.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The addresses to advertise. With TLS, peers can use only the IP addresses and host names in the certificate.
@@ -114,14 +101,21 @@ impl Hub {
         if !listen.ip().is_unspecified() {
             return vec![listen.into()];
         }
-        let mut ips: Vec<IpAddr> =
-            self.local_ips().iter().copied().filter(|ip| ip.is_ipv4() || listen.is_ipv6()).collect();
-        ips.sort_by_key(IpAddr::is_loopback);
-        ips.into_iter().map(|ip| SocketAddr::new(ip, listen.port()).into()).collect()
+        let ips = self.own_ips().all().into_iter().filter(|ip| ip.is_ipv4() || listen.is_ipv6());
+        ips.map(|ip| SocketAddr::new(ip, listen.port()).into()).collect()
     }
 
-    /// Whether this address leads to this node.
+    /// Whether this address leads to this node now.
     pub(super) fn is_own(&self, address: &Address) -> bool {
+        self.leads_here(address, |ip| self.own_ips().is_local(ip))
+    }
+
+    /// Whether this address leads to this node, whichever addresses its interfaces have.
+    pub(super) fn is_always_own(&self, address: &Address) -> bool {
+        self.leads_here(address, |_| false)
+    }
+
+    fn leads_here(&self, address: &Address, is_local: impl Fn(IpAddr) -> bool) -> bool {
         let Some(listen) = self.config.listen else { return false };
         if address.tls && !self.tls.has_certificate() || address.port != listen.port() {
             return false;
@@ -129,7 +123,7 @@ impl Hub {
         let everywhere = listen.ip().is_unspecified();
         match address.ip() {
             Some(ip) if ip == listen.ip().to_canonical() => true,
-            Some(ip) => everywhere && (ip.is_loopback() || self.local_ips().contains(&ip)),
+            Some(ip) => everywhere && (ip.is_loopback() || is_local(ip)),
             None => address.host == "localhost" && (everywhere || listen.ip().is_loopback()),
         }
     }

@@ -22,6 +22,7 @@ mod dial;
 mod guard;
 mod hub;
 mod link;
+mod own_ips;
 mod relay;
 pub mod rooms;
 mod route;

@@ -15,7 +15,7 @@ use super::link::{Ready, establish, run};
 use super::relay;
 use super::server::{Slot, Unauthenticated};
 use super::steps::Steps;
-use super::upgrade::{Denied, Upgraded, admit, overloaded, sender};
+use super::upgrade::{Denied, OBSERVED_IP, Upgraded, admit, overloaded, sender};
 
 /// At the limit, a handshake this old gives way to a new one, so that stalled ones cannot lock out seats.
 const GRACE: Duration = Duration::from_millis(500);
@@ -46,6 +46,9 @@ async fn upgrade(State(hub): State<Arc<Hub>>, mut request: Request) -> Result<Re
     let connection = admitted.connection;
     let (mut answer, upgraded) = admitted.grant();
     answer.extensions_mut().insert(Unauthenticated);
+    if let Some(ip) = connection.and_then(|at| at.peer.ip().to_string().parse().ok()) {
+        answer.headers_mut().insert(OBSERVED_IP, ip);
+    }
     tokio::spawn(async move {
         let ready = tokio::select! {
             ready = accept(&hub, upgraded, connection.map(|at| at.peer)) => ready,
@@ -57,7 +60,7 @@ async fn upgrade(State(hub): State<Arc<Hub>>, mut request: Request) -> Result<Re
                 slot.keep();
             }
             if let Some(at) = connection {
-                hub.record_local(at.local);
+                hub.own_ips().record_local(at.local.ip());
             }
             let end = run(&hub, ready, Path::Direct).await;
             tracing::debug!(?end, "incoming link closed");

@@ -96,15 +96,18 @@ impl Transport for WsTransport {
     fn addresses(&self) -> Vec<String> {
         let mut all = self.hub.addresses();
         if self.hub.config.wait_at_relays {
-            let nodes = self.dialed.keys().filter(|address| !is_relayed(address)).take(MAX_RELAYED);
-            all.extend(nodes.map(|node| self.hub.name.at(node)));
+            let nodes =
+                self.dialed.keys().filter(|address| !is_relayed(address) && !self.hub.is_own(address));
+            all.extend(nodes.take(MAX_RELAYED).map(|node| self.hub.name.at(node)));
         }
         all.iter().map(ToString::to_string).collect()
     }
 
     fn dial(&mut self, addresses: &[String]) {
         for address in addresses.iter().filter_map(|text| text.parse::<Address>().ok()) {
-            if self.dialed.contains_key(&address) || self.hub.is_own(&address) || self.hub.links.is_leaving()
+            if self.dialed.contains_key(&address)
+                || self.hub.is_always_own(&address)
+                || self.hub.links.is_leaving()
             {
                 continue;
             }

@@ -16,6 +16,9 @@ use super::hub::Hub;
 use super::server::Connection;
 use super::socket::{Gate, Socket, socket_config};
 
+/// The response header that gives the dialer its IP address, as this node sees it.
+pub(super) const OBSERVED_IP: HeaderName = HeaderName::from_static("paxoskv-observed-ip");
+
 /// The status and body of a rejection.
 pub(super) type Denied = (StatusCode, String);
 

@@ -25,7 +25,7 @@ pub(super) async fn wait(hub: Arc<Hub>, relay: Address, mut kept: watch::Receive
     let mut failures = 0;
     while !hub.links.is_leaving() {
         let once = async {
-            let socket = open(&hub, &at, failures, Steps::dialled(&hub, failures)).await?;
+            let socket = open(&hub, &at, failures, Steps::dialled(&hub, failures)).await?.socket;
             Ok(joined(socket, hub.config.relay_ping_interval * MISSED).await)
         };
         let came = tokio::select! {
