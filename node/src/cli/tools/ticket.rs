@@ -1,5 +1,6 @@
 //! `ticket`: prints a join ticket or a pass.
 
+use std::collections::HashMap;
 use std::io::IsTerminal;
 use std::net::IpAddr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -120,11 +121,17 @@ async fn fetch(
     Ok(Ticket { cluster: status.cluster, cluster_size, addresses, secret })
 }
 
-/// Selects the addresses to share. Loopback addresses are kept only if there are no others.
+/// Selects the addresses to share. Loopback addresses are kept only if there are no others. Peer IDs take turns, so
+/// that a node with many addresses displaces no other.
 pub(crate) fn shareable(mut addresses: Vec<String>) -> Vec<String> {
     if !addresses.iter().all(|address| is_loopback(address)) {
         addresses.retain(|address| !is_loopback(address));
     }
+    let mut counts: HashMap<String, usize> = HashMap::new();
+    addresses.sort_by_cached_key(|address| {
+        let peer = address.rsplit_once("/p2p/").map_or(&address[..], |(_, peer)| peer);
+        *counts.entry(peer.to_owned()).and_modify(|count| *count += 1).or_default()
+    });
     addresses.truncate(MAX_ADDRESSES);
     addresses
 }
@@ -144,6 +151,13 @@ pub(crate) fn is_loopback(address: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_node_with_many_addresses_displaces_no_other() {
+        let at = |n: u8, peer| format!("/ip4/10.0.{n}.1/tcp/7411/p2p/{peer}");
+        let shared = shareable((0..20).map(|n| at(n, "one")).chain([at(0, "two")]).collect());
+        assert_eq!(shared[..3], [at(0, "one"), at(0, "two"), at(1, "one")]);
+    }
 
     #[test]
     fn only_loopback_hosts_are_loopback() {
