@@ -130,6 +130,35 @@ impl Network {
         number
     }
 
+    /// Makes a machine on the `inner` bridge a container at 172.17.0.2, as Docker does. Its host is a new machine on the
+    /// first bridge, and forwards each outer port in `published` to the inner one.
+    #[track_caller]
+    pub fn contain(&mut self, machine: u8, inner: u8, published: &[(u16, u16)]) {
+        let host = self.machine(&[1, inner]);
+        let address =
+            |n: u8| format!("ip address flush dev eth{inner}; ip address add 172.17.0.{n}/16 dev eth{inner}");
+        let forward = |(outer, inner): &(u16, u16)| {
+            format!("iifname eth1 meta l4proto {{ tcp, udp }} th dport {outer} dnat to 172.17.0.2:{inner};")
+        };
+        let rules = format!(
+            "table ip docker {{
+                chain in {{ type nat hook prerouting priority -100; {} }}
+                chain out {{ type nat hook postrouting priority 100; oifname eth1 masquerade; }}
+            }}",
+            published.iter().map(forward).collect::<String>()
+        );
+        self.shell(host, &format!("{}; sysctl -q net.ipv4.ip_forward=1; nft '{rules}'", address(1)));
+        self.shell(machine, &format!("{}; ip route add default via 172.17.0.1", address(2)));
+    }
+
+    /// Runs a script on a machine, and returns its output.
+    pub fn shell(&self, machine: u8, script: &str) -> String {
+        let mut command = Command::new("ip");
+        let output = command.args(&self.on(machine)[1..]).args(["sh", "-ec", script]).output().unwrap();
+        assert!(output.status.success(), "`{script}` printed: {}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+
     /// A machine's way to everywhere else is through a router on this bridge.
     #[track_caller]
     pub fn route(&self, machine: u8, bridge: u8, router: u8) {

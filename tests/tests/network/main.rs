@@ -4,7 +4,9 @@
 
 mod counters;
 mod deployment;
+mod foreign_relay;
 mod nemesis;
+mod paths;
 
 use std::process::Command;
 use std::time::Instant;
