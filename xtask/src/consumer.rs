@@ -15,6 +15,11 @@ fn path(name: &str) -> PathBuf {
     target().join("consumer").join(name)
 }
 
+/// The program of `docs/start/libp2p.md`, once [`build`] has built it.
+pub(crate) fn chat() -> PathBuf {
+    path("target/debug/chat")
+}
+
 fn cargo(application: &Path, arguments: &[&str]) -> Result<(), String> {
     run(cargo_command().args(arguments).current_dir(application).env("CARGO_TARGET_DIR", path("target")))
 }
@@ -39,7 +44,29 @@ pub(crate) fn build() -> Result<(), String> {
     if preserves_order(&read(&full.join("Cargo.lock"))?) {
         return Err("the default features enable serde_json/preserve_order in applications".into());
     }
-    Ok(())
+    build_chat(&source)
+}
+
+/// Builds the libp2p tutorial, in an application that has already locked its own `libp2p`.
+fn build_chat(source: &str) -> Result<(), String> {
+    let tutorial = read(&root().join("docs/start/libp2p.md"))?;
+    let (from, to) = (root().join(SOURCE).join("chat"), path("chat"));
+    let manifest = read(&from.join("Cargo.toml"))?;
+    let listed = blocks(&tutorial, "toml").flat_map(str::lines);
+    if let Some(line) =
+        listed.filter(|line| !line.starts_with("paxoskv")).find(|line| !manifest.contains(line))
+    {
+        return Err(format!("{SOURCE}/chat/Cargo.toml lacks the tutorial's line `{line}`"));
+    }
+    empty_directory(&to)?;
+    copy(&from.join("Cargo.lock"), &to.join("Cargo.lock"))?;
+    write(
+        &to.join("Cargo.toml"),
+        format!("{manifest}paxoskv = {{ {source},{} }}\n", dependency_options(&tutorial)?),
+    )?;
+    write(&to.join("src/main.rs"), blocks(&tutorial, "rust").collect::<Vec<_>>().join("\n\n"))?;
+    cargo(&to, &["build"])?;
+    check_versions(&read(&from.join("Cargo.lock"))?, &read(&to.join("Cargo.lock"))?)
 }
 
 /// Runs what [`build`] has built.
@@ -72,17 +99,21 @@ fn create(name: &str, dependency: &str) -> Result<PathBuf, String> {
     Ok(to)
 }
 
-/// The README's dependency without its source, which is the first entry.
-fn dependency_options(readme: &str) -> Result<&str, &'static str> {
-    let entries = readme.lines().find_map(|line| line.strip_prefix("paxoskv = {")?.strip_suffix('}'));
+/// A page's dependency without its source, which is the first entry.
+fn dependency_options(page: &str) -> Result<&str, &'static str> {
+    let entries = page.lines().find_map(|line| line.strip_prefix("paxoskv = {")?.strip_suffix('}'));
     let options = entries.and_then(|entries| Some(entries.split_once(',')?.1));
-    options.ok_or("README.md has no line `paxoskv = { git = …, features = … }`")
+    options.ok_or("the page has no line `paxoskv = { git = …, features = … }`")
+}
+
+/// A page's code blocks in one language.
+fn blocks<'a>(page: &'a str, language: &'a str) -> impl Iterator<Item = &'a str> {
+    let fenced = page.split("\n```").skip(1).step_by(2);
+    fenced.filter_map(move |block| Some(block.strip_prefix(language)?.split_once('\n')?.1))
 }
 
 fn failover_test(readme: &str) -> Result<&str, &'static str> {
-    let blocks = readme.split("\n```rust").skip(1);
-    blocks
-        .filter_map(|block| block.split_once('\n')?.1.split("\n```").next())
+    blocks(readme, "rust")
         .find(|code| code.contains("TestCluster") && code.contains("#[tokio::test"))
         .ok_or("README.md has no Rust block with a `#[tokio::test]` that uses `TestCluster`")
 }

@@ -84,6 +84,11 @@ pub(super) const PARTS: &[Part] = &[
         NAMESPACES,
         Tools(&[CURL, KUBERNETES_VALIDATE, SYSTEMD_ANALYZE]),
     ]),
+    Part::new("network/paths", Binaries::One(NETWORK), native::paths).needs(&[
+        Root,
+        NAMESPACES,
+        Tools(&[CURL, NODE, NPM]),
+    ]),
     Part::new("native/quick", Binaries::None, native::quick),
     Part::new("native/tests", Binaries::All, native::tests),
     Part::new("native/instructions", Binaries::One(INSTRUCTIONS), native::instructions)
@@ -140,6 +145,9 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("native/consumer", Binaries::None, |_| consumer::test())
         .needs(&[Commit("HEAD")])
         .after(&[Build::Consumer]),
+    Part::new("browser/chat", Binaries::One(BROWSER), native::chat)
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit("HEAD")])
+        .after(&[Build::Package, Build::Consumer]),
     Part::new("previous/types", Binaries::None, previous::types)
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM]), Commit(PREVIOUS)])
         .after(&[Build::Package])

@@ -39,6 +39,10 @@ const ROLLING: &str = "faults::rolling::";
 const NEMESIS: &str = "nemesis::";
 /// Filter for the network test that needs nginx and the npm package.
 const COUNTERS: &str = "counters::";
+/// Filters for the network tests that mostly wait.
+const PATHS: [&str; 2] = ["paths::", "foreign_relay::"];
+/// Filter for the browser test that needs the chat of the tutorial.
+const CHAT: &str = "manual::chat::";
 /// Filter for the browser tests that mostly wait.
 const HANGING: &str = "tabs::hanging::";
 /// Filter for the browser tests of Rust applications.
@@ -153,7 +157,14 @@ pub(super) fn upgrade_before_swaps(binaries: &[Binary]) -> Result<(), String> {
 pub(super) fn partitions(binaries: &[Binary]) -> Result<(), String> {
     run(test(binaries, NETWORK)?
         .env("PAXOSKV_TEST_OVER", "libp2p")
-        .args(["--skip", NEMESIS, "--skip", COUNTERS]))
+        .args([NEMESIS, COUNTERS].iter().chain(&PATHS).flat_map(|test| ["--skip", test])))
+}
+
+pub(super) fn paths(binaries: &[Binary]) -> Result<(), String> {
+    let install =
+        ["--prefix=tests/tests/network/js-libp2p", "ci", "--ignore-scripts", "--no-audit", "--no-fund"];
+    run(command(tools::NPM.need()?).args(install))?;
+    run(test(binaries, NETWORK)?.args(PATHS).arg("--test-threads=5"))
 }
 
 pub(super) fn nemesis(binaries: &[Binary]) -> Result<(), String> {
@@ -173,13 +184,17 @@ pub(super) fn tabs(binaries: &[Binary]) -> Result<(), String> {
     waiting.arg(format!("--test-threads={threads}"));
     others.args([
         "--skip", HANGING, "--skip", RUST_TABS, "--skip", WEBKIT, "--skip", DEVICES, "--skip", WORKERD,
-        "--skip", VERSIONS,
+        "--skip", VERSIONS, "--skip", CHAT,
     ]);
     for command in [&mut waiting, &mut others] {
         command.args(SLOW.iter().flat_map(|test| ["--skip", test]));
     }
     let (others, waiting) = both(|| run(&mut others), || run(&mut waiting));
     all_errors([examples, others, waiting])
+}
+
+pub(super) fn chat(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, BROWSER)?.env("PAXOSKV_TEST_CHAT", crate::consumer::chat()).arg(CHAT))
 }
 
 pub(super) fn devices(binaries: &[Binary]) -> Result<(), String> {

@@ -1,4 +1,5 @@
 //! The examples in the manual.
 
+mod chat;
 mod guide;
 pub(crate) mod recipes;
