@@ -317,9 +317,11 @@ impl ProposerHandler<'_> {
         self.cx.counters.ballots += 1;
         // Other acceptors probably hold the same promise as this seat's, which may be from long ago.
         let promised = self.records.get(slot).and_then(|record| record.held().promised());
-        let seen = promised.map_or(attempt.seen, |ballot| ballot.round.max(attempt.seen));
+        let seen = promised
+            .filter(|_| self.electorate.is_bootstrapped())
+            .map_or(attempt.seen, |ballot| ballot.round.max(attempt.seen));
         let round = match !self.electorate.is_bootstrapped() && self.cx.rules.distinct_bootstrap_ballots() {
-            true => self.cx.next_bootstrap_round(attempt.seen),
+            true => self.cx.next_bootstrap_round(seen),
             false => self.cx.next_round(seen),
         };
         let ballot = Ballot { epoch: self.electorate.epoch(), round, seat, opening: self.cx.me.opening };
