@@ -193,6 +193,10 @@ impl Probes {
         self.seats.iter_mut().find(|seat| seat.link == link)
     }
 
+    pub(crate) fn has_seat(&self, link: LinkId) -> bool {
+        self.seats.iter().any(|seat| seat.link == link)
+    }
+
     pub(crate) fn is_slow(&self, link: LinkId) -> bool {
         self.seats.iter().any(|seat| seat.link == link && seat.slow_since.is_some())
     }
@@ -394,7 +398,9 @@ impl Probes {
         let has_witnesses = self.has_witnesses();
         self.lacks_answers &= !has_witnesses;
         let unknown = if has_witnesses { 0 } else { UNKNOWN_ROUND_TRIP };
-        let awaited = self.seats.iter().filter(|seat| seat.is_awaited());
+        // Seats that report isolation still answer. Unless they are awaited, distant ones keep each other isolated.
+        let is_witness = |seat: &Probed| seat.is_silent && seat.isolated.is_some() && !has_witnesses;
+        let awaited = self.seats.iter().filter(|seat| seat.is_awaited() || is_witness(seat));
         let usual = awaited.map(|seat| seat.round_trip.unwrap_or(unknown)).max();
         if usual.is_none() && has_witnesses {
             return self.finish(now);
@@ -450,5 +456,25 @@ impl Probes {
         seat.isolated = Some((seat.isolated.map_or(now, |(first, _)| first), now));
         (seat.slow_since, seat.has_reported) = (Some(now), true);
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn distant_seats_that_report_isolation_do_not_isolate_this_one() {
+        let (mut probes, links, ms) = (Probes::default(), [LinkId(1), LinkId(2)], Duration::from_millis);
+        probes.set_seats(ms(0), &links, 1, true);
+        for link in links {
+            probes.record_pong(ms(100), link, ms(0));
+            probes.record_isolated(ms(100), link);
+        }
+        assert!(probes.start_if_due(ms(100), 0));
+        (100..200).for_each(|now| drop(probes.take_due(ms(now))));
+        assert!(!probes.is_isolated());
+        (200..300).for_each(|now| drop(probes.take_due(ms(now))));
+        assert!(probes.is_isolated());
     }
 }
