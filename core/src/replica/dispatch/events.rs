@@ -8,7 +8,6 @@ use crate::replica::peers::Overlap;
 use crate::replica::reconfig::bootstrap;
 use crate::replica::registers::Goal;
 use crate::replica::runtime::{Event, FIRST_ECHO, Origin, Output, Sender, Slot};
-use crate::settings::millis;
 use crate::transport::LinkId;
 use crate::types::{
     Bootstrap, Entry, Error, Generation, Lease, Register, Retired, RetiringRoster, SessionId,
@@ -180,10 +179,6 @@ impl Replica {
         let (cx, electorate, records) = (&mut self.cx, self.peers.electorate(), self.registers.records());
         self.detector.linked(cx, hello.incarnation());
         let Some(claim) = hello.claim else { return self.report_isolation(link) };
-        if cx.me.seat.is_none() {
-            // Calls go to a near seat, so the distance is needed before the next heartbeat.
-            cx.outbox.send(&[link], &Message::Ping { number: millis(cx.now), learned: 0 });
-        }
         bootstrap::send_rosters(cx, &self.membership, records, link, hello);
         if electorate.own() != Some(claim.seat) {
             self.registers.attempts.resend_to(cx, records, link);

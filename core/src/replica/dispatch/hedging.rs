@@ -13,6 +13,12 @@ impl Replica {
     pub(super) fn update_probed_seats(&mut self) {
         let electorate = self.peers.electorate();
         let (links, witnesses) = electorate.probed();
+        // Calls go to a near seat, so an observer needs the distance before the next heartbeat. A seat is also new if
+        // it has announced an epoch after the others.
+        for &link in links.iter().filter(|link| self.cx.me.seat.is_none() && !self.cx.probes.has_seat(**link))
+        {
+            self.cx.outbox.send(&[link], &Message::Ping { number: millis(self.cx.now), learned: 0 });
+        }
         self.cx.probes.set_seats(self.cx.now, links, witnesses, electorate.may_vote());
         let lacks_cluster = |link| self.peers.hello(link).is_some_and(|hello| hello.cluster_id.is_none());
         self.cx.probes.mark_outside(|link| self.membership.cluster_id().is_some() && lacks_cluster(link));
