@@ -468,13 +468,15 @@ mod tests {
         let (mut probes, links, ms) = (Probes::default(), [LinkId(1), LinkId(2)], Duration::from_millis);
         probes.set_seats(ms(0), &links, 1, true);
         for link in links {
-            probes.record_pong(ms(100), link, ms(0));
-            probes.record_isolated(ms(100), link);
+            probes.record_pong(ms(40), link, ms(0));
+            probes.record_isolated(ms(40), link);
         }
-        assert!(probes.start_if_due(ms(100), 0));
-        (100..200).for_each(|now| drop(probes.take_due(ms(now))));
-        assert!(!probes.is_isolated());
-        (200..300).for_each(|now| drop(probes.take_due(ms(now))));
+        assert!(probes.start_if_due(ms(40), 0));
+        for now in 40..120 {
+            probes.take_due(ms(now));
+            probes.end_turn();
+            assert!(now > 80 || !probes.is_isolated(), "the answers are not due at {now} ms");
+        }
         assert!(probes.is_isolated());
     }
 }
