@@ -63,6 +63,9 @@ const MAX_ATTEMPTS: usize = 320;
 const BACKLOG: u32 = 256;
 const BACKLOG_GRACE: Micros = 64_000;
 
+/// A seat whose last ping took this much longer than its distance has a backlog too.
+const QUEUED: Micros = 15_000;
+
 /// The shortest time for which a seat stays slow. It limits how often requests are moved.
 const HOLD: Micros = 250_000;
 
@@ -354,7 +357,7 @@ impl Probes {
             return None;
         }
         let lacks_witnesses = !self.has_witnesses() && self.rules.slow_needs_witnesses();
-        let was_late = |seat: &Probed| seat.is_awaited() && seat.latest > seat.distance.time + PROBE_AFTER;
+        let was_late = |seat: &Probed| seat.is_awaited() && seat.latest > seat.distance.time + QUEUED;
         let backlog_until = self.started + self.quorum_distance().map_or(0, micros) + BACKLOG_GRACE;
         if self.received >= BACKLOG
             && now < backlog_until
