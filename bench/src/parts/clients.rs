@@ -19,14 +19,16 @@ const TTL: Duration = Duration::from_secs(10);
 /// Seat 3 is down for the middle half of these.
 const STAGES: u64 = 8;
 
-/// What each client does. Every lock and barrier has a new name.
+/// What each client does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Errand {
-    /// Sets, swaps, erases, and exclusive locks with and without a TTL
+    /// Sets, swaps, erases and locks with a TTL, on 1,000 names
     Mixed,
-    /// Takes and releases a shared lock with a TTL
+    /// Takes and releases a lock with a new name, as `paxoskv lock` does by default
+    Lock,
+    /// Takes and releases a shared lock with a new name and a TTL
     SharedLock,
-    /// Passes a barrier of two parties
+    /// Passes a new barrier of two parties
     Barrier,
 }
 
@@ -87,16 +89,15 @@ pub(crate) async fn clients(site: &Site, count: u64, errand: Errand) -> Result<V
 async fn client(node: paxoskv::NativeBuilder, n: u64, errand: Errand) -> Result<()> {
     let node = node.start().await?;
     let (cluster, key, value) = (node.cluster(), name(n % KEYS), format!("{n:064}"));
-    match (errand, (n + n / KEYS) % 5) {
+    match (errand, (n + n / KEYS) % 4) {
         (Errand::Mixed, 0) => drop(cluster.set(&key, &value).await?),
         (Errand::Mixed, 1) => {
             let version = cluster.put(&key, &value).mutable().await?.version();
             cluster.swap(&key, version, &value).await?;
         }
         (Errand::Mixed, 2) => drop(cluster.erase(&key).await?),
-        (Errand::Mixed, 3) => cluster.lock(name(n)).ttl(TTL).await?.release().await?,
-        // What `paxoskv lock` does by default.
-        (Errand::Mixed, _) => cluster.lock(name(n)).before_leaving().await?.release().await?,
+        (Errand::Mixed, _) => cluster.lock(key).ttl(TTL).await?.release().await?,
+        (Errand::Lock, _) => cluster.lock(name(n)).before_leaving().await?.release().await?,
         (Errand::SharedLock, _) => cluster.lock(name(n)).shared().ttl(TTL).await?.release().await?,
         (Errand::Barrier, _) => {
             let party = || cluster.barrier(name(n), 2).wait().into_future();
