@@ -97,10 +97,10 @@ pub struct Settings {
     /// The number of vacant keys at which compaction starts, provided that at least half of all keys are vacant. With
     /// 0, compaction runs as often as [`keep_names_for`](Self::keep_names_for) allows.
     ///
-    /// Default: 10,000, which take about 3 MB. Range: 0 to `usize::MAX >> 4`.
+    /// Default: 10,000. Range: 0 to `usize::MAX >> 4`.
     pub keep_names: usize,
-    /// The minimum time for which a running seat retains vacant keys, and the minimum interval between compactions. A
-    /// prefix watcher that was disconnected for longer gets a full listing again.
+    /// How long a running seat retains vacant keys, and the interval between compactions. Both are shorter when the
+    /// store nears its quota. A prefix watcher that was disconnected for longer gets a full listing again.
     ///
     /// The receipts of swaps and the rows of ended TTL sessions are kept for one to two times this long. A swap that is
     /// retried later can fail with an unknown outcome.
