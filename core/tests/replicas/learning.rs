@@ -61,3 +61,29 @@ fn a_get_asks_each_other_seat_once_and_nobody_for_what_is_learned() {
         assert_eq!(messages, [4, 4, 0], "at seat {seat}");
     }
 }
+
+#[test]
+#[cfg(feature = "rooms")]
+fn a_standby_in_a_room_learns_a_decision_at_once_unless_its_link_lags() {
+    let is_copied = |is_room, lags, bytes| {
+        let (mut world, id) = (World::new(), key_at(1));
+        world.start_spare(4);
+        (1..=3).for_each(|seat| world.link(seat, 4));
+        world.pass(3);
+        if lags {
+            world.arrives = Some(|from, _, message| from != 4 || !matches!(message, Message::Pong { .. }));
+            world.pass(2);
+        }
+        if is_room {
+            world.call(1, Op::StoreStatus { within: 0, is_recovering: false }, None);
+        }
+        let put = world.call(1, put(&id, &"v".repeat(bytes), Vec::new()), None);
+        assert!(world.has_value(put));
+        // No time has passed, so no ping has started a pull.
+        (1..=3).for_each(|seat| world.kill(seat));
+        world.pass(1);
+        world.stored(4, "").is_some()
+    };
+    assert!(is_copied(true, false, 10) && is_copied(true, false, 10_000));
+    assert!(!is_copied(false, false, 10) && !is_copied(true, true, 10));
+}

@@ -35,6 +35,7 @@ impl Replica {
             self.send_notices();
         }
         self.check_freshness();
+        self.find_standbys();
         let gathered = self.gather(is_recovering);
         let store_status = StoreStatus {
             gathered,
@@ -50,6 +51,15 @@ impl Replica {
         };
         self.notices.received.retain(|(link, _)| self.peers.has(*link));
         client::respond(&mut self.cx, Origin::Own(call), Outcome::report(&store_status));
+    }
+
+    fn find_standbys(&mut self) {
+        let mut links = self.peers.seat_links();
+        links.retain(|link| {
+            self.peers.claimed_seat_in_cluster(&self.membership, *link).is_some()
+                && !self.peers.electorate().voter_links().contains(link)
+        });
+        self.registers.standbys.0 = links;
     }
 
     fn send_notices(&mut self) {

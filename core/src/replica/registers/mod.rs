@@ -2,7 +2,7 @@
 //!
 //! A key is looked up once for each message. From then on it is identified by its [`Slot`].
 //!
-//! Six types own the state:
+//! Seven types own the state:
 //!
 //! | Type | Owns |
 //! |---|---|
@@ -12,6 +12,7 @@
 //! | [`Fences`] | The round-0 ballots that restarted seats have fenced off |
 //! | [`Queues`] | The places of other seats in the [queue](super::queue), which only delays requests |
 //! | [`Sweep`] | The scan for vacant keys that compaction can delete |
+//! | [`Standbys`] | The links of a room's standbys, which are sent this seat's decisions |
 //!
 //! Four handlers implement the roles of Paxos. Each borrows only the state that it needs:
 //!
@@ -41,6 +42,7 @@ mod replies;
 pub(crate) mod rosters;
 mod sent;
 mod shared_votes;
+mod standbys;
 mod swap;
 mod sweep;
 mod table;
@@ -72,6 +74,7 @@ use learner::LearnerHandler;
 use proposer::ProposerHandler;
 pub(crate) use replies::Reply;
 use replies::ReplyHandler;
+use standbys::Standbys;
 pub(crate) use swap::Swap;
 pub(crate) use sweep::{Sweep, Vacant};
 use table::row_size;
@@ -90,6 +93,7 @@ pub(crate) struct Registers {
     pub(crate) undecided: UndecidedVotes,
     pub(crate) fences: Fences,
     pub(crate) sweep: Sweep,
+    pub(crate) standbys: Standbys,
     queues: Queues,
     /// A Unix time in milliseconds that a quorum's clocks have passed, while deadlines before it wait their turn.
     overdue: Option<u64>,
@@ -103,6 +107,7 @@ impl Registers {
             undecided: UndecidedVotes::default(),
             fences: Fences::default(),
             sweep: Sweep::default(),
+            standbys: Standbys::default(),
             queues: Queues::default(),
             overdue: None,
         }
@@ -148,8 +153,8 @@ impl Registers {
         cx: &'a mut Context,
         electorate: &'a Electorate,
     ) -> ReplyHandler<'a> {
-        let Self { table, attempts, fences, queues, .. } = self;
-        ReplyHandler { cx, electorate, table, attempts, fences, queues }
+        let Self { table, attempts, fences, queues, standbys, .. } = self;
+        ReplyHandler { cx, electorate, table, attempts, fences, queues, standbys }
     }
 
     /// Adds a request to the key's attempt, in the newest generation that this store knows.

@@ -11,6 +11,7 @@ use super::inquiry::Inquirer;
 use super::learner::LearnerHandler;
 use super::proposer::broadcast;
 use super::queueing;
+use super::standbys::Standbys;
 use super::table::Table;
 use super::undecided::weight;
 use crate::paxos::{AcceptorState, QueryId, Step, Tally, Verdict};
@@ -48,6 +49,7 @@ pub(crate) struct ReplyHandler<'a> {
     pub(super) attempts: &'a mut Attempts,
     pub(super) fences: &'a mut Fences,
     pub(super) queues: &'a mut Queues,
+    pub(super) standbys: &'a Standbys,
 }
 
 impl ReplyHandler<'_> {
@@ -122,6 +124,7 @@ impl ReplyHandler<'_> {
             revision => Message::DecidedRevision { register, revision, ballot, in_force },
         };
         self.cx.outbox.send(self.electorate.others(id), &decided);
+        self.standbys.notify(self.cx, &decided, &entry);
         attempt.forwarders = Seats::default();
         if in_force {
             attempt.record_win(generation, entry.writer());
