@@ -103,9 +103,9 @@ use paxoskv_sorted as sorted;
 pub use api::PendingWrite;
 pub use api::{
     Backup, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, CreateBucket, DropBucket, Erase,
-    Found, Get, IntoKey, IntoValue, Keys, Listed, Messages, Monitor, NoTimer, OpenSession, Owner,
-    PrefixEvent, Put, Received, SendMessage, Session, SessionCall, State, StatusCall, Statuses, Swap, Update,
-    Watch, WatchPrefix, Watched, WithQuorum,
+    ErasePrefix, EraseReport, Erasure, Expiry, Found, Get, IntoKey, IntoValue, Keys, Listed, Messages,
+    Monitor, NoTimer, OpenSession, Owner, PrefixEvent, Put, Received, SendMessage, Session, SessionCall,
+    State, StatusCall, Statuses, Swap, Update, Watch, WatchPrefix, Watched, WithQuorum,
 };
 pub use codec::Malformed;
 pub use deprecated::root::*;

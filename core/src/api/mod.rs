@@ -54,6 +54,8 @@ pub use builder::{Builder, NoTimer};
 use call::{Caller, Target};
 pub use found::{Chosen, Found, State};
 pub use keys::erase::Erase;
+pub use keys::erase_prefix::{ErasePrefix, EraseReport, Erasure};
+pub use keys::expiry::Expiry;
 pub use keys::get::{Get, Owner};
 use keys::known::Known;
 use keys::lanes::Lanes;

@@ -67,10 +67,14 @@ impl SessionId {
         Self { incarnation: Incarnation { node, boot: Self::TTL_BOOT }, n }
     }
 
+    /// The inverse of [`of_nonce`](Self::of_nonce).
+    pub(crate) fn nonce(self) -> [u8; 16] {
+        (u128::from_be_bytes(self.incarnation.node.0) | u128::from(self.n as u32)).to_be_bytes()
+    }
+
     /// The latch of the claim for which this TTL session was opened, if any. It has the same name as the session.
     pub(crate) fn opener_latch(self) -> Option<Lease> {
-        let name = u128::from_be_bytes(self.incarnation.node.0) | u128::from(self.n as u32);
-        (self.has_ttl() && self.n & Self::FOR_CLAIM != 0).then(|| Lease::Latch { nonce: name.to_be_bytes() })
+        (self.has_ttl() && self.n & Self::FOR_CLAIM != 0).then(|| Lease::Latch { nonce: self.nonce() })
     }
 
     /// Returns whether this session has a [TTL](crate::OpenSession::ttl), and so belongs to no node.

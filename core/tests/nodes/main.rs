@@ -33,6 +33,7 @@ mod restore;
 #[cfg(not(target_family = "wasm"))]
 mod shared_watches;
 mod sleep;
+mod sliding;
 mod survey;
 mod swaps;
 mod timeouts;

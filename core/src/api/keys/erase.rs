@@ -2,6 +2,7 @@
 
 use std::future::IntoFuture;
 
+use super::sliding::free_session;
 use crate::api::call::{BoxFuture, Caller, Target, Try, bucket_method, timeout_method, unexpected};
 use crate::api::found::Found;
 use crate::types::{Error, Generation, KeyVersion, Lease};
@@ -48,11 +49,15 @@ impl Erase {
         let mut current = call.state(Op::Get { id: id.clone() }).await?.found;
         while let Some(found) = current.filter(is_meant) {
             let latch = latch_of(&found)?;
-            if self.generation.is_none() {
-                return call.end(latch).await.map(|()| true);
-            }
-            current = match call.replace(id.clone(), found.version(), None).await? {
-                Outcome::Ended {} => return Ok(true),
+            let outcome = match self.generation {
+                None => call.run(Op::End { lease: latch }).await,
+                Some(_) => call.replace(id.clone(), found.version(), None).await,
+            };
+            current = match outcome? {
+                Outcome::Ended {} => {
+                    free_session(&call, &found).await;
+                    return Ok(true);
+                }
                 Outcome::Value { entry, generation, .. } => Some(Found::new(id.to_key(), entry, generation)),
                 Outcome::Absent { .. } => None,
                 other => return Err(unexpected(&other)),

@@ -2,6 +2,8 @@
 
 pub(super) mod combine;
 pub(super) mod erase;
+pub(super) mod erase_prefix;
+pub(super) mod expiry;
 pub(super) mod get;
 mod identified;
 pub(super) mod known;
@@ -9,4 +11,6 @@ pub(super) mod lanes;
 pub(super) mod listing;
 pub(super) mod put;
 mod replace;
+mod sliding;
 pub(super) mod swap;
+mod write;

@@ -8,17 +8,18 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures::future::{Either, select};
 
+use super::sliding::SlidingSet;
+use super::write::{overwrite, put, set_from};
 use crate::api::argument::IntoKey;
 use crate::api::call::{
     BoxFuture, Call, Caller, Target, bucket_method, check_size, due_method, library_method, timeout_method,
-    unexpected,
 };
-use crate::api::found::{Chosen, Found};
+use crate::api::found::Chosen;
 use crate::api::session::Session;
 use crate::api::session::renewal;
 use crate::settings::millis;
-use crate::types::{Bucket, Entry, Error, KeyId, Lease, RequestId, SessionId, Value, each_once};
-use crate::wire::{Op, Outcome, Turn};
+use crate::types::{Bucket, Entry, Error, KeyId, Lease, RequestId, SessionId, TTLS, Value, each_once};
+use crate::wire::{Op, Turn};
 
 /// A put and its options. Created by [`Cluster::put`](crate::Cluster::put) and [`Cluster::set`](crate::Cluster::set).
 ///
@@ -30,9 +31,10 @@ use crate::wire::{Op, Outcome, Turn};
 /// | [`bound_to`](Self::bound_to) | A session ends |
 /// | [`bound_to_key`](Self::bound_to_key) | Another key becomes vacant |
 /// | [`expires_in`](Self::expires_in), [`until`](Self::until) | A deadline passes |
+/// | [`ttl`](Self::ttl) | It is not set again in time |
 ///
-/// Leases can be combined. The first to end makes the key vacant, atomically with all other keys that share that lease.
-/// Leases apply only if this put wins: they never change an existing entry.
+/// All but `ttl` can be combined. The first to end makes the key vacant, atomically with all other keys that share that
+/// lease. Leases apply only if this put wins: they never change an existing entry.
 #[must_use = "a put does nothing until it is awaited"]
 #[derive(Clone)]
 pub struct Put {
@@ -50,6 +52,8 @@ pub struct Put {
     parents: Vec<Target>,
     /// The time to live, measured from when the seats' time is read.
     lasts: Option<Duration>,
+    /// The sliding expiry of a set.
+    ttl: Option<Duration>,
     turn: Option<Turn>,
     mode: Mode,
 }
@@ -75,6 +79,7 @@ impl Put {
             unchecked: Vec::new(),
             parents: Vec::new(),
             lasts: None,
+            ttl: None,
             turn: None,
             mode: Mode::WriteOnce,
         }
@@ -166,6 +171,37 @@ impl Put {
         self
     }
 
+    /// Gives the key of a [`set`](crate::Cluster::set) a sliding expiry, from 1 second to 24 hours.
+    ///
+    /// Unless it is erased, the key lasts at least `ttl` from when the call started. Each set with the same TTL, at
+    /// any node, restarts that time without vacating the key. Other writes change only the value. Backups omit the key.
+    ///
+    /// It is an [`Error::InvalidArgument`] to use this with a put or another lease, or if the key exists and was not
+    /// created with this TTL.
+    pub fn ttl(mut self, ttl: Duration) -> Self {
+        self.ttl = Some(ttl);
+        self
+    }
+
+    fn check_ttl(&self) -> Result<(), Error> {
+        let Some(ttl) = self.ttl else { return Ok(()) };
+        if !TTLS.contains(&ttl) {
+            return Err(Error::invalid("a key's ttl must be from 1 second to 24 hours"));
+        }
+        if !self.is_plain_set() || !self.leases.is_empty() {
+            return Err(Error::invalid("ttl needs set, without another session, parent or expiry"));
+        }
+        Ok(())
+    }
+
+    /// Whether this is a set without a parent or a deadline.
+    fn is_plain_set(&self) -> bool {
+        self.mode == Mode::Overwriting
+            && self.parents.is_empty()
+            && self.lasts.is_none()
+            && self.deadlines.is_empty()
+    }
+
     /// Queues at one seat until the current entry ends, instead of returning it. A permanent entry is still returned.
     pub(crate) fn in_turn(mut self, turn: Turn) -> Self {
         self.turn = Some(turn);
@@ -183,6 +219,7 @@ impl Put {
     /// apart.
     #[doc(hidden)]
     pub async fn check_leases(mut self) -> Result<Self, Error> {
+        self.check_ttl()?;
         let call = self.caller.clone().begin();
         for session in self.leases.iter().filter_map(Lease::session) {
             let has_ended = match session.has_ttl() {
@@ -199,6 +236,8 @@ impl Put {
     }
 
     async fn run(mut self) -> Result<Chosen, Error> {
+        self.check_ttl()?;
+        let is_plain_set = self.is_plain_set();
         let call = self.caller.begin();
         let bucket = self.target.bucket.clone()?;
         let id = call.key_id(self.target)?;
@@ -208,10 +247,11 @@ impl Put {
             Box::pin(call.cluster.shared.opened.check(&call, session)).await?;
         }
         self.leases.extend(call.leases_of_bucket(&bucket).await?);
-        if self.mode == Mode::Overwriting
-            && self.parents.is_empty()
-            && self.lasts.is_none()
-            && self.deadlines.is_empty()
+        if let Some(ttl) = self.ttl {
+            let set = SlidingSet { call: &call, id: &id, value: &value, ttl, bucket_leases: &self.leases };
+            return Box::pin(set.run()).await;
+        }
+        if is_plain_set
             && let Some(last) = call.busy_entry(&id)
             && self.leases.iter().all(|lease| last.leases().contains(lease))
             && let Some(chosen) = Box::pin(set_from(&call, &id, last, &value)).await?
@@ -266,62 +306,6 @@ async fn leases_of_parents(call: &Call, parents: Vec<Target>) -> Result<Vec<Leas
         leases.extend_from_slice(found.ok_or(Error::LeaseEnded)?.leases());
     }
     Ok(leases)
-}
-
-async fn put(
-    call: &Call,
-    id: KeyId,
-    entry: Entry,
-    turn: Option<Turn>,
-    is_unique: bool,
-) -> Result<Chosen, Error> {
-    let (key, own) = (id.to_key(), (is_unique && entry.is_mutable()).then(|| entry.clone()));
-    match call.run(Op::Put { id, entry, within: None, turn }).await? {
-        Outcome::Erased { generation } => {
-            Ok(Chosen::new(key, own.ok_or(Error::LeaseEnded)?, generation, true))
-        }
-        Outcome::Value { entry, generation, won } => Ok(Chosen::new(key, entry, generation, won)),
-        other => Err(unexpected(&other)),
-    }
-}
-
-/// Puts `entry`, or swaps its value into the entry that is there, until either wins.
-async fn overwrite(call: &Call, id: KeyId, entry: Entry, is_unique: bool) -> Result<Chosen, Error> {
-    let own_latch = Lease::own_latch(entry.request);
-    loop {
-        let chosen = put(call, id.clone(), entry.clone(), None, is_unique).await?;
-        if chosen.won() {
-            return Ok(chosen);
-        }
-        if chosen.revision().is_none() {
-            return Err(Error::WriteOnce);
-        }
-        if entry.leases.iter().any(|lease| *lease != own_latch && !chosen.found().leases().contains(lease)) {
-            return Err(Error::invalid(
-                "this key exists with another session, parent or expiry, which set cannot change: omit that option, \
-                 or erase the key first",
-            ));
-        }
-        if let Some(chosen) = set_from(call, &id, chosen.found().clone(), &entry.value).await? {
-            return Ok(chosen);
-        }
-    }
-}
-
-/// Replaces `base` or a later revision. Returns `None` if the entry has ended.
-async fn set_from(call: &Call, id: &KeyId, mut base: Found, value: &Value) -> Result<Option<Chosen>, Error> {
-    if let Some(result) = call.combine_set(id, &base, value.clone()).await {
-        return result;
-    }
-    let mut lane = call.cluster.lane_for_call(id);
-    loop {
-        match call.revise(&mut lane, id, &base, value.clone()).await? {
-            Some(lost) if !lost.won() && lost.generation() == base.generation() => {
-                base = lost.found().clone()
-            }
-            chosen => return Ok(chosen.filter(Chosen::won)),
-        }
-    }
 }
 
 impl IntoFuture for Put {
