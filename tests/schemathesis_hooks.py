@@ -26,6 +26,10 @@ def filter_failure(context, failure, case, response):
     has_both = all(name in (case.query or {}) for name in ("consistent", "local"))
     if has_both and response.status_code == 400 and "both consistent and local" in response.text:
         return False
+    # Nor that `ttl` needs `set`, and excludes other leases and preconditions.
+    is_ttl_misplaced = any(text in response.text for text in ("ttl needs set", "ttl cannot be combined"))
+    if "ttl" in (case.query or {}) and response.status_code == 400 and is_ttl_misplaced:
+        return False
     if not any(name in (case.headers or {}) for name in ("If-Match", "If-None-Match")):
         return True
     # OpenAPI cannot express that parameters exclude each other.

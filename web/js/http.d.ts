@@ -1,4 +1,4 @@
-import type { Disposes, ListOptions, MaybeStale } from "./types/cluster.js";
+import type { Disposes, EraseReport, ListOptions, MaybeStale, SlidingOptions } from "./types/cluster.js";
 import type { Resets } from "./types/reset.js";
 
 /** A key: most are strings. */
@@ -205,7 +205,7 @@ export interface Client extends Disposes {
   /** Associates a key with a value, once: a later put gets the value that was chosen. `won`: whether that is this one. */
   put<T>(key: Key, value: T, options?: EntryOptions): Promise<Found<T> & { won: boolean }>;
   /** Creates a mutable key or overwrites its value. It cannot change the `session` or `until` of an existing key. */
-  set<T>(key: Key, value: T, options?: EntryOptions): Promise<Revised<T>>;
+  set<T>(key: Key, value: T, options?: EntryOptions & SlidingOptions): Promise<Revised<T>>;
   /**
    * Replaces a mutable key's value if it still has `version`. Resolves to `undefined` if the key is vacant, and rejects
    * with `WriteOnce` if it is not mutable. If the response is lost, it retries and learns the true result.
@@ -224,6 +224,8 @@ export interface Client extends Disposes {
   get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;
   /** Erases an erasable or mutable key. Resolves to `false` if it is vacant or does not have `ifVersion`. */
   erase(key: Key, options?: EraseOptions): Promise<boolean>;
+  /** Erases the string keys with a non-empty prefix, one by one. A report of over 4 MiB is `truncated`. */
+  erasePrefix(prefix: string, options?: KeyOptions): Promise<EraseReport & { truncated?: true }>;
   /** The text keys that begin with `prefix`, or all keys. Text sorts by length first. */
   keys<T = unknown>(
     prefix?: string,

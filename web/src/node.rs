@@ -141,6 +141,8 @@ extern "C" {
     #[wasm_bindgen(method, getter)]
     fn until(this: &Leases) -> Option<f64>;
     #[wasm_bindgen(method, getter)]
+    fn ttl(this: &Leases) -> Option<f64>;
+    #[wasm_bindgen(method, getter)]
     fn session(this: &Leases) -> Option<String>;
     #[wasm_bindgen(method, getter, js_name = boundTo)]
     fn bound_to(this: &Leases) -> Option<Vec<u8>>;
@@ -204,6 +206,9 @@ impl Node {
         }
         if let Some(time) = leases.expires_in() {
             put = put.expires_in(duration(time));
+        }
+        if let Some(ttl) = leases.ttl() {
+            put = put.ttl(duration(ttl));
         }
         if let Some(moment) = leases.until().and_then(|since| UNIX_EPOCH.checked_add(duration(since))) {
             put = put.until(moment);

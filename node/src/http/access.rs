@@ -77,6 +77,8 @@ pub(super) enum Need<'a> {
     Key { action: Action, bucket: &'a str, key: &'a Key },
     /// Read all keys with a prefix.
     Prefix { bucket: &'a str, prefix: &'a str },
+    /// Erase all keys with a prefix.
+    ErasePrefix { bucket: &'a str, prefix: &'a str },
     /// Read or take the locks and elections whose names start with this. They count as part of the unnamed bucket.
     Claim(Action, &'a str),
     /// Have sessions.
@@ -109,6 +111,7 @@ impl Rights {
                 named(action, bucket, Reader::new(key.cbor()).text().as_deref().unwrap_or_default())
             }
             Need::Prefix { bucket, prefix } => named(Action::Read, bucket, prefix),
+            Need::ErasePrefix { bucket, prefix } => named(Action::Write, bucket, prefix),
             Need::Claim(action, name) => named(action, "", name),
             Need::Steal => unless(pass.covers(&Pass::full()), "steal needs an unrestricted pass"),
             Need::Sessions => unless(pass.write, "the pass is read-only"),

@@ -5,7 +5,7 @@
 //! | `PUT /v1/kv/{key}` | Put a value unless the key has one; overwrite with `?set`; swap with `If-Match` |
 //! | `GET /v1/kv/{key}` | Get a value |
 //! | `DELETE /v1/kv/{key}` | Erase an erasable entry |
-//! | `GET /v1/keys` | List keys by prefix |
+//! | `GET` and `DELETE /v1/keys` | List or erase keys by prefix |
 //! | `GET /v1/watch/{key}`, `GET /v1/watch` | Watch a key or a prefix |
 //! | `POST /v1/sessions`, `PUT` and `DELETE /v1/sessions/{id}` | Open, renew and close sessions |
 //! | `GET /v1/sessions` | List what each session holds |

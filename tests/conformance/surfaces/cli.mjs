@@ -92,6 +92,7 @@ class Steps {
   update = (call) => this.run(call, [json(call.args[0]), "--default=0", "--", "sh", "-c", "echo $(($(cat) + 1))"]);
   get = (call) => this.run(call, ["--", json(call.args[0])]);
   erase = (call) => this.run(call, ["--", json(call.args[0])], ([{ erased }]) => erased);
+  erasePrefix = (call) => this.run({ ...call, method: "erase" }, [`--prefix=${call.args[0]}`]);
   owner = (call) => this.run(call, ["--", json(call.args[0])], ([owner]) => owner && owner.session);
   keys = (call) => this.run(call, call.args, (lines) => lines);
   createBucket = (call) => this.run(call, call.args, ([{ bucket }]) => bucket);

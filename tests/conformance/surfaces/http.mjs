@@ -101,10 +101,14 @@ class Steps {
   set = ({ args, options }) => this.put({ args, options: { ...options, set: true } });
   swap = ({ args: [key, ifVersion, value], options }) =>
     this.put({ args: [key, value], options: { ...options, ifVersion } }).then(absentAs(null));
-  get = ({ args, options: { wait, timeout, ...options } }) => {
+  get = async ({ args, options: { wait, timeout, showExpiry, ...options } }) => {
     const limit = { timeout, wait: wait ? (timeout ?? LONG) : undefined };
-    return this.#ask("GET", keyPath("kv", args[0]), { ...options, ...limit }).then(absentAs(null));
+    const response = await this.#open("GET", keyPath("kv", args[0]), { ...options, ...limit });
+    const { "paxoskv-expires-at": at, "paxoskv-ttl-ms": ttl } = showExpiry ? response.headers : {};
+    const expiry = { ...(at && { expires_at: at }), ...(ttl && { ttl_ms: Number(ttl) }) };
+    return outcomeOf(response).then(pick((entry) => ({ ...entry, ...expiry }))).then(absentAs(null));
   };
+  erasePrefix = ({ args: [prefix], options }) => this.#ask("DELETE", "keys", { prefix, ...options });
   erase = ({ args, options }) =>
     this.#ask("DELETE", keyPath("kv", args[0]), options).then(pick(({ erased }) => erased)).then(absentAs(false));
   keys = ({ args: [prefix], options }) =>

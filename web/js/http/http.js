@@ -5,7 +5,7 @@ import { PaxosError } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { warn } from "../common/warn.js";
 import { call } from "./call.js";
-import { erase, get, put, swap, update } from "./keys.js";
+import { erase, erasePrefix, get, put, swap, update } from "./keys.js";
 import { keys } from "./listing.js";
 import { election, lock } from "./locks.js";
 import { Nodes } from "./nodes.js";
@@ -58,6 +58,10 @@ class Client {
 
   async erase(key, options) {
     return erase(this.#nodes, key, read("erase", options));
+  }
+
+  async erasePrefix(prefix, options) {
+    return erasePrefix(this.#nodes, prefix, read("erasePrefix", options));
   }
 
   keys(prefix, options) {

@@ -130,7 +130,7 @@ export async function put(nodes, key, value, options, { set } = {}) {
   if (mutable && erasable === false) mutable = ignore("mutable", "it cannot be used with erasable: false");
   const request = { method: "PUT", path: pathOf(nodes, key), body: nodes.codec.value(value) };
   const lifetime = lifetimeOf(options);
-  const parameters = { bucket, erasable, mutable, set, ...(await leases(nodes, options)) };
+  const parameters = { bucket, erasable, mutable, set, ttl: time(options.ttl), ...(await leases(nodes, options)) };
   const chosen = await call(nodes, { ...request, parameters, lifetime }, options);
   if (chosen?.won && typeof options.until === "object" && lifetime() === 0) {
     const detail = "the entry's deadline has passed; its value may have been visible briefly";
@@ -216,4 +216,16 @@ export async function erase(nodes, key, options) {
   const parameters = { bucket: options.bucket, generation };
   const request = { method: "DELETE", path: pathOf(nodes, key), parameters, headers };
   return (await (headers ? callOnce : call)(nodes, request, options).catch(ignoreAbsent))?.erased === true;
+}
+
+/**
+ * @param {Nodes} nodes
+ * @param {unknown} prefix
+ * @param {Options} options
+ */
+export function erasePrefix(nodes, prefix, options) {
+  if (typeof prefix !== "string" || /\p{Surrogate}/u.test(prefix)) {
+    throw invalid("prefix: expected a well-formed string");
+  }
+  return call(nodes, { method: "DELETE", path: "/v1/keys", parameters: { prefix, bucket: options.bucket } }, options);
 }

@@ -29,11 +29,12 @@ const HOLD = `ttl session wait steal ${TIMED}`;
 const OPTIONS = {
   connect: "pass typed throwOnLeave",
   put: WRITE,
-  set: WRITE,
+  set: `ttl ${WRITE}`,
   get: `wait local ${KEY}`,
   swap: KEY,
   update: `${LEASES} ${KEY}`,
   erase: `ifVersion ${KEY}`,
+  erasePrefix: KEY,
   keys: `consistent local ${KEY}`,
   watch: "bucket from onQuorum signal",
   watchPrefix: "bucket onQuorum onReset signal",

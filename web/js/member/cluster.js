@@ -12,6 +12,7 @@ import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
 import { count, read, seatNumber, sessionId, text, version } from "../common/options.js";
 import { unlessAborted } from "../common/waiting.js";
 import { retryOverloaded, timed } from "./calls.js";
+import { erasePrefix } from "./erase_prefix.js";
 import { Handle } from "./handle.js";
 import { fromCluster, hold, holdingOf } from "./held.js";
 import { listing, readListOptions } from "./listings.js";
@@ -82,7 +83,7 @@ export class Cluster extends Handle {
   }
 
   async set(key, value, options) {
-    return this.#put(keyOf(key), value, { ...read("set", options, LEASED), overwrites: true });
+    return this.#put(keyOf(key), value, { ...read("set", options, `ttl ${LEASED}`), overwrites: true });
   }
 
   async swap(key, expected, value, options) {
@@ -135,6 +136,10 @@ export class Cluster extends Handle {
     }
     // Another seat may have erased the entry before one answers `Overloaded`. A repeat could erase the next entry.
     return this.#tab.request((core) => core.erase(bucket, keyOf(key), timeout), signal);
+  }
+
+  async erasePrefix(prefix, options) {
+    return erasePrefix(this, text(prefix, "prefix"), read("erasePrefix", options, KEY));
   }
 
   async owner(key, options) {

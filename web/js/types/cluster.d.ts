@@ -85,6 +85,22 @@ export interface PutOptions extends KeyOptions {
 /** For `set` and `update`. The leases apply when the call creates the key. */
 export type SetOptions = Omit<PutOptions, "erasable" | "mutable">;
 
+/** For `set`. */
+export interface SlidingOptions {
+  /**
+   * The key expires unless it is set again with the same `ttl` within this time, from 1 second to 24 hours. It cannot
+   * be combined with another lease, or be added to an existing key.
+   */
+  ttl?: Milliseconds | undefined;
+}
+
+/** The result of `erasePrefix`, in the order of a listing. */
+export interface EraseReport {
+  erased: string[];
+  /** The keys that are neither erasable nor mutable. */
+  permanent: string[];
+}
+
 /** For `erase`. */
 export interface EraseOptions extends KeyOptions {
   /**
@@ -367,13 +383,15 @@ export interface Cluster extends Disposes {
    * concurrent erases of one entry can all resolve to true.
    */
   erase(key: Key, options?: EraseOptions): Promise<boolean>;
+  /** Erases the string keys with a non-empty prefix. It is not atomic: after an error, repeat it to erase the rest. */
+  erasePrefix(prefix: string, options?: KeyOptions): Promise<EraseReport>;
   /**
    * Replaces the value of a mutable key if it still has `version`. Resolves to `undefined` if the key is vacant. The
    * entry keeps its generation and leases. After a timeout, an abort or `LeaseEnded`, the effect is unknown.
    */
   swap<T>(key: Key, version: Version, value: T, options?: KeyOptions): Promise<Revised<T> | undefined>;
   /** Creates a mutable key, or overwrites its value. `InvalidArgument` if an existing entry lacks a requested lease. */
-  set<T>(key: Key, value: T, options?: SetOptions): Promise<Revised<T>>;
+  set<T>(key: Key, value: T, options?: SetOptions & SlidingOptions): Promise<Revised<T>>;
   /**
    * Reads a key, applies `change` and swaps the result in, until a swap wins. For a vacant key, `change` gets
    * `undefined` and the key is created as mutable. It may run several times, and only its last result takes effect.

@@ -243,6 +243,9 @@ mod tests {
             // These would turn the ticket into a pass, or require --keys.
             ("prefix = 'p'\nbucket = 'b'", "paxoskv ticket", ""),
             ("prefix = 'p'", "paxoskv bench", ""),
+            // These would make keys disappear.
+            ("prefix = 'p'", "paxoskv erase", ""),
+            ("ttl = '5s'", "paxoskv set k v", ""),
             // Conflicts within the file are left for clap to reject.
             ("data = 'd'\nmemory = true", "paxoskv node 1", "--data=d --memory"),
         ] {

@@ -201,10 +201,11 @@ mod tests {
         let nested = root.get_subcommands().flat_map(clap::Command::get_subcommands);
         for command in root.get_subcommands().chain(nested) {
             // These differ in meaning from other commands' options of the same name. A variable set for those must not
-            // create a pass or change its permissions.
+            // create a pass, change its permissions, or make keys disappear.
             let is_exception = |long| match command.get_name() {
                 "ticket" => ["read-only", "metrics", "prefix", "bucket", "for"].contains(&long),
-                "bench" => long == "prefix",
+                "bench" | "erase" => long == "prefix",
+                "set" => long == "ttl",
                 _ => false,
             };
             for option in command.get_arguments() {

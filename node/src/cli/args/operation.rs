@@ -77,6 +77,9 @@ pub(crate) struct GetArgs {
     #[arg(long, env = "PAXOSKV_SHOW_VERSION", action = ArgAction::SetTrue,
           conflicts_with_all = ["json", "raw", "default"])]
     pub(crate) show_version: bool,
+    /// Print the key's deadline or TTL on a line before the value; with --json, as expires_at and ttl_ms
+    #[arg(long, env = "PAXOSKV_SHOW_EXPIRY", action = ArgAction::SetTrue, conflicts_with_all = ["raw", "default"])]
+    pub(crate) show_expiry: bool,
     /// Value to print if the key is vacant
     #[arg(long, env = "PAXOSKV_DEFAULT", value_name = "VALUE", allow_negative_numbers = true)]
     pub(crate) default: Option<String>,

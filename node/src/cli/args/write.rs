@@ -45,6 +45,10 @@ pub(crate) struct SetArgs {
     /// starts
     #[arg(allow_negative_numbers = true)]
     pub(crate) value: String,
+    /// Expire the key unless it is set again with the same --ttl within this time; from 1s to 24h
+    #[arg(long, env = "PAXOSKV_SET_TTL", value_name = "TIME", value_parser = time,
+          conflicts_with_all = ["until", "bound_to", "bound_to_session", "ephemeral"])]
+    pub(crate) ttl: Option<Duration>,
     #[command(flatten)]
     pub(crate) form: FormArgs,
     #[command(flatten)]
@@ -108,8 +112,11 @@ pub(crate) struct UpdateArgs {
 #[derive(Args, Debug)]
 pub(crate) struct EraseArgs {
     /// Key: JSON if it parses, otherwise a string
-    #[arg(allow_negative_numbers = true)]
-    pub(crate) key: String,
+    #[arg(allow_negative_numbers = true, required_unless_present = "prefix")]
+    pub(crate) key: Option<String>,
+    /// Erase all string keys with this prefix, one by one, and print which are erased and which are permanent
+    #[arg(long, env = "PAXOSKV_ERASE_PREFIX", conflicts_with_all = ["key", "if_version"])]
+    pub(crate) prefix: Option<String>,
     /// Erase only this version, or any revision of this generation; only one such erase succeeds
     #[arg(long, env = "PAXOSKV_IF_VERSION", value_name = "G[.R]", value_parser = condition)]
     pub(crate) if_version: Option<Condition>,

@@ -5,6 +5,7 @@
 //! | `oneshot` | Connecting as an observer for one operation |
 //! | `operation` | Dispatch, and `get` and the other small operations |
 //! | `write` | `put`, `set`, `swap` and `erase` |
+//! | `erase_prefix` | `erase --prefix` |
 //! | `update` | `update` and its command |
 //! | `value` | Reading the value of a write |
 //! | `misread` | Warnings about keys and values |
@@ -18,6 +19,7 @@
 mod aftermath;
 pub(super) mod backup;
 pub(super) mod deadline;
+mod erase_prefix;
 mod listings;
 mod misread;
 pub(super) mod oneshot;

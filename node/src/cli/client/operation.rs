@@ -7,7 +7,7 @@ use paxoskv::{Bucket, BucketKind, ChangeSeats, Cluster, Error, SeatState, SeatSt
 
 use super::deadline::{Deadline, timed};
 use super::value::{self, Dash, key};
-use super::{aftermath, backup, listings, update, watch, write};
+use super::{aftermath, backup, erase_prefix, listings, update, watch, write};
 use crate::cli::args::{
     CreateBucketArgs, DropBucketArgs, GetArgs, Operation, OwnerArgs, PutArgs, SeatsArgs, SessionArgs,
     SetArgs, StatusArgs, SwapArgs, UpdateArgs,
@@ -87,7 +87,12 @@ async fn execute(
         Operation::Swap(args) => write::swap(cluster, args, deadline, input.value()?).await,
         Operation::Update(args) => update::run(cluster, args, deadline).await,
         Operation::Get(args) => get(cluster, args, deadline).await,
-        Operation::Erase(args) => write::erase(cluster, args, deadline).await,
+        Operation::Erase(args) => match &args.key {
+            Some(key) => write::erase(cluster, key, args, deadline).await,
+            None => {
+                erase_prefix::run(cluster, args.prefix.as_deref().unwrap_or_default(), args, deadline).await
+            }
+        },
         Operation::Owner(args) => owner(cluster, args, deadline).await,
         Operation::Keys(args) => listings::keys(cluster, args, deadline).await,
         Operation::Locks(args) => listings::locks(cluster, args, deadline).await,
@@ -139,6 +144,10 @@ async fn get(cluster: &Cluster, args: &GetArgs, deadline: Deadline) -> Result<()
     };
     match (found, default) {
         (Some(found), _) if args.raw => output::content(found.cbor()),
+        (Some(found), _) if args.show_expiry => {
+            let expiry = timed!(cluster.expiry(&found), deadline).await?;
+            output::line(&output::with_expiry(&found, expiry, Style::new(&args.call, args.show_version)))
+        }
         (Some(found), _) => output::line(&output::found(&found, Style::new(&args.call, args.show_version))),
         (None, Some(default)) if args.raw => output::content(&default),
         (None, Some(default)) => output::line(&output::default(&default, args.call.json)),

@@ -35,7 +35,10 @@ pub(super) async fn set(
     deadline: Deadline,
     value: Value,
 ) -> Result<(), Failure> {
-    let set = cluster.set(key(&args.key)?, value).bucket(&args.write.bucket);
+    let mut set = cluster.set(key(&args.key)?, value).bucket(&args.write.bucket);
+    if let Some(ttl) = args.ttl {
+        set = set.ttl(ttl);
+    }
     let set = with_leases(cluster, set, &args.key, &args.leases, deadline).await?;
     let chosen = set.await.map_err(|error| write_failure(error, &args.key))?;
     output::line(&output::chosen(&chosen, Style::new(&args.call, args.write.show_version)))
@@ -118,9 +121,14 @@ fn conflict(key: &str, current: &Found, expected: impl Display) -> Failure {
     Failure::new(Exit::Conflict, format!("{key} has version {}, not {expected}", current.version()))
 }
 
-pub(super) async fn erase(cluster: &Cluster, args: &EraseArgs, deadline: Deadline) -> Result<(), Failure> {
+pub(super) async fn erase(
+    cluster: &Cluster,
+    name: &str,
+    args: &EraseArgs,
+    deadline: Deadline,
+) -> Result<(), Failure> {
     // Validate the arguments first, so that a later `InvalidArgument` means that the entry cannot be erased.
-    let key = key(&args.key)?;
+    let key = key(name)?;
     Bucket::new(&args.bucket)?;
     let cluster = cluster.warn_with(|text| warnings::warn(text.into()));
     let erase = timed!(cluster.erase(key.clone()), deadline).bucket(&args.bucket);
@@ -139,9 +147,9 @@ pub(super) async fn erase(cluster: &Cluster, args: &EraseArgs, deadline: Deadlin
             if let Some(expected) = args.if_version
                 && let Some(current) = timed!(cluster.get(key), deadline).bucket(&args.bucket).await?
             {
-                return Err(conflict(&args.key, &current, expected));
+                return Err(conflict(name, &current, expected));
             }
-            Err(Failure::new(Exit::Absent, format!("{} has no value, so nothing was erased", args.key)))
+            Err(Failure::new(Exit::Absent, format!("{name} has no value, so nothing was erased")))
         }
         Err(Error::InvalidArgument { why }) => Err(Failure::not_allowed(why)),
         Err(error) => Err(error.into()),

@@ -13,7 +13,7 @@ use std::io::{self, Write};
 use bytesize::ByteSize;
 use paxoskv::json;
 use paxoskv::json::ordered::{Json, object, objects};
-use paxoskv::{Chosen, Found, SavedKey, SeatStatus, SessionId, Status, Usage};
+use paxoskv::{Chosen, Expiry, Found, SavedKey, SeatStatus, SessionId, Status, Usage};
 use paxoskv_core::Health;
 
 use super::args::CallArgs;
@@ -73,6 +73,19 @@ pub(crate) fn chosen(chosen: &Chosen, style: Style) -> String {
         Style::Json => objects::chosen(chosen).to_string(),
         Style::Plain | Style::Versioned => found(chosen.found(), style),
     }
+}
+
+/// The value that a get found, and its time limits.
+pub(crate) fn with_expiry(entry: &Found, expiry: Expiry, style: Style) -> String {
+    if matches!(style, Style::Json) {
+        let mut object = objects::found(entry);
+        objects::add_expiry(&mut object, expiry);
+        return object.to_string();
+    }
+    let deadline = expiry.deadline.map(|at| format!("expires {}", objects::timestamp(at)));
+    let ttl = expiry.ttl.map(|ttl| format!("ttl {}", humantime::format_duration(ttl)));
+    let limits = deadline.into_iter().chain(ttl).reduce(|deadline, ttl| format!("{deadline}, {ttl}"));
+    format!("{}\n{}", limits.as_deref().unwrap_or("no expiry"), found(entry, style))
 }
 
 /// The value that a get found.

@@ -12,6 +12,7 @@ use super::listing::{Options, stale_member};
 use super::swap::Conditional;
 use crate::http::access::{Need, Rights};
 use crate::http::headers::condition::{Attempt, Condition, tagged};
+use crate::http::headers::expiry;
 use crate::http::headers::warning::{clamp, warn};
 use crate::http::problem::Problem;
 use crate::http::{Deadline, Flag, MOST_BYTES, Served, Time, body, within};
@@ -26,6 +27,7 @@ const PAGE: usize = 1_000;
 pub(super) struct PutQuery {
     bucket: String,
     until: Option<Time>,
+    ttl: Option<Time>,
     erasable: Option<Flag>,
     mutable: Option<Flag>,
     set: Flag,
@@ -78,6 +80,9 @@ pub(super) async fn put(
     let condition = Condition::of(&head.method, &head.headers, None)?;
     let attempt = Attempt::of(&head.headers, &condition)?;
     let (is_swap, overwrites) = (condition.needs_value(), query.set.0 && !condition.needs_absence());
+    if query.ttl.is_some() && condition.is_given() {
+        return Err(Problem::invalid("ttl cannot be combined with If-Match or If-None-Match: use a session"));
+    }
     query.warn_of_unused(is_swap);
     if is_swap || overwrites && condition.is_given() {
         query.check_swap(is_swap)?;
@@ -105,6 +110,9 @@ pub(super) async fn put(
                 format_args!("the seats' clocks differ by {} s, so the key may expire late", skew.as_secs()),
             );
         }
+    }
+    if let Some(Time(ttl)) = query.ttl {
+        put = put.ttl(ttl);
     }
     if let Some(session) = query.session {
         put = put.bound_to_peer(session.parse::<SessionId>()?);
@@ -167,7 +175,11 @@ pub(super) async fn get(
     if !condition.accepts(version) {
         return Ok(tagged(StatusCode::NOT_MODIFIED.into_response(), &found));
     }
-    body::found(&served.texts, &found, &head.headers).await
+    let mut response = body::found(&served.texts, &found, &head.headers).await?;
+    if !found.leases().is_empty() {
+        expiry::add(&served.cluster, &found, within(query.timeout), response.headers_mut()).await;
+    }
+    Ok(response)
 }
 
 #[derive(Default, Deserialize)]

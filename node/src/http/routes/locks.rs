@@ -13,12 +13,13 @@ use tokio::time::Instant;
 use super::cut_off::until_cut_off;
 use super::keep_alive;
 use super::label::{Label, authorise};
-use super::sessions::{HoldQuery, NO_WAIT, gone, millis};
+use super::sessions::{HoldQuery, NO_WAIT, gone};
 use crate::http::access::{Need, Rights};
 use crate::http::headers::condition::needs_absence;
 use crate::http::headers::warning::{clamp, warn};
 use crate::http::problem::Problem;
 use crate::http::{Deadline, Served, Shared, TIMEOUT, Time, body};
+use crate::json::ordered::objects::millis;
 use crate::json::ordered::{Json, object};
 use crate::pass::Action;
 

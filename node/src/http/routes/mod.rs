@@ -1,6 +1,7 @@
 //! The request handlers, and the code that only they share.
 
 mod cut_off;
+mod erase_prefix;
 mod holders;
 mod keep_alive;
 mod kv;
@@ -24,7 +25,7 @@ use super::{Served, openapi};
 pub(super) fn api() -> Router<Served> {
     Router::new()
         .route("/v1/kv/{*key}", get(kv::get).put(kv::put).delete(kv::delete))
-        .route("/v1/keys", get(kv::keys))
+        .route("/v1/keys", get(kv::keys).delete(erase_prefix::erase))
         .route("/v1/watch", get(watch::many))
         .route("/v1/watches", get(watch::socket))
         .route("/v1/watch/{*key}", get(watch::one))

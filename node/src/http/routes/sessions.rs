@@ -19,6 +19,7 @@ use crate::http::headers::warning::clamp;
 use crate::http::problem::Problem;
 use crate::http::{Deadline, Flag, Served, Time, body};
 use crate::json::ordered::object;
+use crate::json::ordered::objects::millis;
 
 /// The default, minimum and maximum TTL.
 const USUAL: Duration = Duration::from_secs(10);
@@ -193,8 +194,4 @@ pub(super) fn gone() -> Problem {
 
 fn described(id: SessionId, ttl: Duration) -> Response {
     Json(object!({ "session": id.to_string(), "ttl_ms": millis(ttl) })).into_response()
-}
-
-pub(super) fn millis(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }

@@ -3,11 +3,11 @@
 #[cfg(feature = "_http")]
 use std::collections::BTreeMap;
 #[cfg(feature = "_http")]
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
-#[cfg(feature = "_http")]
-use paxoskv_core::SessionId;
 use paxoskv_core::{Chosen, Found, Health, Key, Listed, State, Status, Usage};
+#[cfg(feature = "_http")]
+use paxoskv_core::{EraseReport, Expiry, SessionId};
 use serde::Serialize;
 
 use super::{Json, object};
@@ -40,6 +40,34 @@ pub fn chosen(chosen: &Chosen) -> Json {
 
 pub fn found(found: &Found) -> Json {
     Json::of(&Entry::new(found, None))
+}
+
+#[cfg(feature = "_http")]
+pub fn erase_report(report: &EraseReport) -> Json {
+    object!({ "erased": Json::of(&report.erased), "permanent": Json::of(&report.permanent) })
+}
+
+/// Adds the time limits that an entry has.
+#[cfg(feature = "_http")]
+pub fn add_expiry(entry: &mut Json, expiry: Expiry) {
+    if let Some(deadline) = expiry.deadline {
+        entry["expires_at"] = timestamp(deadline).into();
+    }
+    if let Some(ttl) = expiry.ttl {
+        entry["ttl_ms"] = millis(ttl).into();
+    }
+}
+
+/// Formats a time since the Unix epoch by RFC 3339, which ends with the year 9999.
+#[cfg(feature = "_http")]
+pub fn timestamp(since_epoch: Duration) -> String {
+    const LATEST: Duration = Duration::from_secs(253_402_300_799);
+    humantime::format_rfc3339_millis(UNIX_EPOCH + since_epoch.min(LATEST)).to_string()
+}
+
+#[cfg(feature = "_http")]
+pub(crate) fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn add_revision(object: &mut Json, found: &Found) {

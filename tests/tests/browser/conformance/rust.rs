@@ -80,6 +80,7 @@ impl Call<'_> {
             "mutable" => mutable(),
             "expiresIn" => expires_in(duration),
             "until" => until(moment),
+            "ttl" => ttl(duration),
             "session" => bound_to_peer(session));
         Ok(match self.option("boundToBucket") {
             Some(bucket) => put.bound_to_key_in(text(bucket)?, key(&self.options["boundTo"])?),
@@ -250,7 +251,17 @@ async fn access_key(call: &Call<'_>) -> Result<Json, Error> {
         }
         "get" => {
             let get = with!(call, keyed!(call, cluster.get(key)), "local" => local(), "wait" => wait());
-            get.await?.as_ref().map(objects::found).into()
+            let Some(found) = get.await? else { return Ok(Json::Null) };
+            let mut entry = objects::found(&found);
+            if call.option("showExpiry").is_some() {
+                let expiry = cluster.expiry(&found).await?;
+                for (name, time) in [("expires_at", expiry.deadline), ("ttl_ms", expiry.ttl)] {
+                    if let Some(time) = time {
+                        entry[name] = json!(time.as_millis());
+                    }
+                }
+            }
+            entry
         }
         "erase" => {
             let version = |given| text(given).and_then(str::parse);
@@ -270,6 +281,10 @@ async fn request_once(call: &Call<'_>) -> Result<Json, Error> {
     };
     Ok(match call.method {
         "keys" => list(keyed!(call, cluster.keys(name()))).await?.into(),
+        "erasePrefix" => {
+            let report = keyed!(call, cluster.erase_prefix(name())).await?;
+            json!({ "erased": report.erased, "permanent": report.permanent })
+        }
         "locks" => list(timed!(call, cluster.locks())).await?.into(),
         "createBucket" => {
             let kind =

@@ -149,6 +149,8 @@ fn warns_about_options_without_effect() {
         ("put k v --bound-to-bucket b", "--bound-to-bucket is ignored"),
         ("PAXOSKV_DEFAULT=d get k --wait", "PAXOSKV_DEFAULT: --default is ignored"),
         ("PAXOSKV_LOCAL=1 get k --wait", "PAXOSKV_LOCAL is ignored: --wait overrides it"),
+        ("PAXOSKV_TTL=5s set k v", "PAXOSKV_TTL is ignored: `set` does not read it"),
+        ("PAXOSKV_PREFIX=p erase k", "PAXOSKV_PREFIX is ignored: `erase` does not read it"),
         ("PAXOSKV_TTL=5s put k v", "PAXOSKV_TTL is ignored: `put` does not read it"),
         ("PAXOSKV_BUCKET=b lock l -- true", "PAXOSKV_BUCKET is ignored"),
         ("PAXOSKV_SECRET=x get k", "did you mean PAXOSKV_SECRET_FILE?"),

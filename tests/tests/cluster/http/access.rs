@@ -86,7 +86,7 @@ impl Holder {
         match operation.id() {
             "status" | "metrics" => self.scope.is_none(),
             "get" | "keys" | "watch" | "watchMany" | "watchSocket" | "sessions" => self.reads(bucket, name),
-            "put" | "erase" => self.write && self.reads(bucket, name),
+            "put" | "erase" | "erasePrefix" => self.write && self.reads(bucket, name),
             "locks" | "elections" | "leader" => self.reads("", name),
             "lock" | "unlock" | "campaign" | "resign" => uses_session && self.reads("", name),
             "openSession" => self.write,
@@ -141,6 +141,7 @@ impl Holder {
         let buckets = if known.contains(&"bucket") { &BUCKETS[..] } else { &[""] };
         let names = match operation.route.contains("{key}") || operation.route.contains("{name}") {
             true => &NAMES[..],
+            false if operation.id() == "erasePrefix" => &["our", "ours/", "theirs/"],
             false if known.contains(&"prefix") => &["", "our", "ours/", "theirs/"],
             false => &[""],
         };

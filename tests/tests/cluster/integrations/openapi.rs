@@ -12,13 +12,13 @@ fn a_node_answers_whatever_its_description_permits_as_it_says() {
     let url = format!("http://{}", cluster.address(1));
     check(&cluster, &[&format!("{url}/openapi.json")]);
 
-    // Most generated writes have every optional header, so the other kinds need runs without them.
+    // Most generated writes have every optional parameter, so the other kinds need runs without them.
     let mut description = ask(&cluster.address(1), "GET /openapi.json", &[], b"").json();
-    for headers in [&["Paxoskv-Swap-Id"][..], &["If-Match", "If-None-Match"]] {
+    for names in [&["Paxoskv-Swap-Id", "ttl"][..], &["If-Match", "If-None-Match"]] {
         for method in ["put", "delete"] {
             let parameters =
                 description["paths"]["/v1/kv/{key}"][method]["parameters"].as_array_mut().unwrap();
-            parameters.retain(|parameter| headers.iter().all(|header| parameter["name"] != *header));
+            parameters.retain(|parameter| names.iter().all(|name| parameter["name"] != *name));
         }
         std::fs::write(cluster.folder().join("reduced.json"), description.to_string()).unwrap();
         check(&cluster, &["reduced.json", "--url", &url, "--include-path-regex", "^/v1/kv"]);
