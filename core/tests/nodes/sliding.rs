@@ -35,7 +35,7 @@ fn only_sets_with_the_ttl_keep_a_key() {
 
 #[test]
 fn a_refused_set_renews_nothing() {
-    let (mut world, [node, ..]) = start();
+    let (mut world, [node, _others @ ..]) = start();
     let holder = world.run(node.lock("lock").ttl(TTL)).unwrap().detach();
     world.run(node.set("held", &1).bound_to_peer(holder)).unwrap();
     world.run(node.set("parent", &1).ttl(TTL)).unwrap();
@@ -79,7 +79,7 @@ fn a_set_that_races_with_the_expiry_lasts_its_ttl() {
 
 #[test]
 fn an_erase_frees_the_session() {
-    let (mut world, [node, ..]) = start();
+    let (mut world, [node, _others @ ..]) = start();
     let all = ["a", "b", "c"].map(|key| world.run(node.set(key, &1).ttl(TTL)).unwrap());
     assert_eq!(world.run(node.erase("a")), Ok(true));
     assert_eq!(world.run(node.erase("b").if_version(all[1].version())), Ok(true));
@@ -91,7 +91,7 @@ fn an_erase_frees_the_session() {
 
 #[test]
 fn the_key_ends_with_its_bucket() {
-    let (mut world, [node, ..]) = start();
+    let (mut world, [node, _others @ ..]) = start();
     world.run(node.create_bucket("b", BucketKind::Droppable)).unwrap();
     world.run(node.set("k", &1).ttl(TTL).bucket("b")).unwrap();
     assert_eq!(world.run(node.drop_bucket("b")), Ok(true));
