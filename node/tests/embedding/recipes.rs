@@ -170,3 +170,45 @@ async fn one_of_two_snapshots_is_committed() {
     let get = async |key: &str| cluster.node(3).get_or(key, String::new()).await.unwrap();
     assert_eq!(get(&format!("site/{}/pools", get("site/root").await)).await, "blue");
 }
+
+#[derive(Default, serde::Serialize, serde::Deserialize)]
+struct Progress {
+    token: u64,
+    next_job: u64,
+}
+
+/// Advances by `jobs` and returns the next job, or `None` if a later leader has taken over.
+async fn advance(cluster: &Cluster, token: u64, jobs: u64) -> Result<Option<u64>, Error> {
+    let update = cluster.update("progress", |old: Option<Progress>| match old.unwrap_or_default() {
+        old if old.token > token => old,
+        old => Progress { token, next_job: old.next_job + jobs },
+    });
+    let progress: Progress = update.await?.value()?;
+    Ok((progress.token == token).then_some(progress.next_job))
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_paused_former_leader_cannot_change_the_state() {
+    // The pause starts at each step of the write: before its read, between that and its swap, and after the swap.
+    let mut results = Vec::new();
+    for head_start in (0..16).map(Duration::from_millis) {
+        let cluster = TestCluster::new(3).await;
+        let (old, new) = (cluster.node(1), cluster.node(2));
+        let first = old.election("scheduler").campaign("old").await.unwrap();
+        assert_eq!(advance(&old, first.token().0, 1).await, Ok(Some(1)));
+        let mut write = std::pin::pin!(futures::future::maybe_done(advance(&old, first.token().0, 100)));
+        tokio::time::timeout(head_start, &mut write).await.ok();
+        cluster.partition(&[1]);
+
+        let second = new.election("scheduler").campaign("new").await.unwrap();
+        let inherited = advance(&new, second.token().0, 0).await.unwrap().unwrap();
+        cluster.heal();
+        write.as_mut().await;
+        let late = write.take_output().unwrap().unwrap();
+        assert_eq!(inherited, late.unwrap_or(1));
+        assert_eq!(advance(&old, first.token().0, 100).await, Ok(None));
+        assert_eq!(advance(&new, second.token().0, 1).await, Ok(Some(inherited + 1)));
+        results.push(late);
+    }
+    assert!(results.contains(&None) && results.contains(&Some(101)), "{results:?}");
+}
