@@ -9,6 +9,7 @@ mod consumer;
 pub mod demo;
 mod files;
 pub mod fuzz;
+mod integrations;
 pub mod later;
 pub mod needs;
 mod npm;

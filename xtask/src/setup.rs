@@ -1,6 +1,7 @@
 //! Installs what building and testing need beyond Rust itself, and prints what it does.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::process::Command;
 
 use crate::run::{cargo_command, command, output, run, run_captured};
@@ -142,18 +143,16 @@ fn conda(name: &str, version: &str) -> Result<(), String> {
 
 /// Installs what the tests need of Python, apart from what the system has of it.
 fn python() -> Result<(), String> {
+    python_environment(&tools::python(), "tests/requirements.txt")
+}
+
+/// Creates or updates a virtual environment with the packages that a file pins.
+pub(crate) fn python_environment(folder: &Path, requirements: &str) -> Result<(), String> {
     if output(Command::new("python3").args(["-c", "import ensurepip"])).is_none() {
         debian(&["python3", "python3-venv"])?;
     }
-    let folder = tools::python();
-    run(command("python3").args(["-m", "venv"]).arg(&folder))?;
-    let how = [
-        "install",
-        "--quiet",
-        "--no-compile",
-        "--disable-pip-version-check",
-        "--requirement",
-        "tests/requirements.txt",
-    ];
+    run(command("python3").args(["-m", "venv"]).arg(folder))?;
+    let how =
+        ["install", "--quiet", "--no-compile", "--disable-pip-version-check", "--requirement", requirements];
     run(command(folder.join("bin/pip")).args(how))
 }

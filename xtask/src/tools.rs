@@ -125,7 +125,9 @@ pub const PROTOC: Tool =
     Tool { program: "protoc", source: Source::Debian("protobuf-compiler libprotobuf-dev") };
 /// etcd, which benchmarks start beside this project.
 pub const ETCD: Tool = Tool { program: "etcd", source: Source::Debian("etcd-server") };
-/// ZooKeeper, for the same.
+/// PostgreSQL, for the tests of Patroni.
+pub const POSTGRES: Tool = Tool { program: "pg_ctlcluster", source: Source::Debian("postgresql") };
+/// ZooKeeper, for the benchmarks.
 pub const ZOOKEEPER: Tool = Tool { program: "zkServer.sh", source: Source::Debian("zookeeper") };
 /// Redis, for the same.
 pub const REDIS: Tool = Tool { program: "redis-server", source: Source::Debian("redis-server") };

@@ -5,13 +5,14 @@ pub mod javascript;
 pub mod versions;
 
 use crate::fuzz;
+use crate::integrations;
 use crate::needs::{self, Need};
 use crate::run::{all_errors, cargo, cargo_command, command, run};
 use crate::rust_tabs;
 use crate::setup::{self, WASI, WASM};
 use crate::structure;
 use crate::summary::Summary;
-use crate::tools::{ACTIONLINT, CARGO_DENY, NODE, NPM};
+use crate::tools::{ACTIONLINT, CARGO_DENY, NODE, NPM, PYTHON};
 
 /// The crates that others can depend on.
 pub(crate) const PUBLIC: [&str; 7] = [
@@ -51,6 +52,7 @@ const SOURCES: &[Check] = &[
 
 /// The checks that compile, and take minutes.
 const LINTS: &[Check] = &[
+    Check { name: "python", needs: &[Need::Tools(&[PYTHON])], run: integrations::check },
     Check { name: "clippy", needs: &[], run: || clippy(ALL_TARGETS) },
     Check { name: "clippy-demo", needs: &[], run: clippy_demo },
     Check { name: "clippy-wasm", needs: &[Need::Wasm], run: clippy_wasm },

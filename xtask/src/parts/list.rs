@@ -8,16 +8,18 @@ use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::releases::{dist, semver};
 use crate::tools::{
-    BROWSERS, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE, NPM, OPENSSL,
-    PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS, SYSTEMD_ANALYZE, VALGRIND,
+    BROWSERS, COTURN, CURL, CXX, ETCD, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE, NPM, OPENSSL,
+    POSTGRES, PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS, SYSTEMD_ANALYZE, VALGRIND,
     WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
 };
-use crate::{checks, consumer, fuzz, package};
+use crate::{checks, consumer, fuzz, integrations, package};
 
 /// The native test binaries that a part runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Binaries {
     None,
+    /// Only `paxoskv`.
+    Program,
     /// This one of `tests/tests`, and `paxoskv`.
     One(&'static str),
     All,
@@ -89,6 +91,15 @@ pub(super) const PARTS: &[Part] = &[
         NAMESPACES,
         Tools(&[CURL, NODE, NPM]),
     ]),
+    Part::new("network/tooz", Binaries::Program, integrations::tooz)
+        .needs(&[Root, NAMESPACES, Tools(&[OPENSSL, PYTHON])])
+        .long(),
+    Part::new("network/patroni", Binaries::Program, integrations::patroni)
+        .needs(&[Root, NAMESPACES, Tools(&[CURL, OPENSSL, POSTGRES, PYTHON])])
+        .long(),
+    Part::new("network/patroni-etcd", Binaries::None, |_| integrations::patroni_on_etcd())
+        .needs(&[Root, NAMESPACES, Tools(&[ETCD, POSTGRES, PYTHON])])
+        .long(),
     Part::new("native/quick", Binaries::None, native::quick),
     Part::new("native/tests", Binaries::All, native::tests),
     Part::new("native/instructions", Binaries::One(INSTRUCTIONS), native::instructions)

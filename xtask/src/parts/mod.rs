@@ -124,6 +124,7 @@ fn build(parts: &[&Part]) -> Result<Vec<Binary>, String> {
         match part.binaries {
             Binaries::None => {}
             // Cargo builds `paxoskv` for the tests of its own package.
+            Binaries::Program => tests.push("program"),
             Binaries::One(test) => tests.extend([test, "program"]),
             Binaries::All => return binaries::build_all(),
         }

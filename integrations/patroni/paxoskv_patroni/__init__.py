@@ -1,0 +1,1 @@
+"""PaxosKV as the distributed configuration store (DCS) of Patroni."""

@@ -1,0 +1,1 @@
+"""A tooz driver for PaxosKV, with URLs such as `paxoskv://HOST:PORT`."""

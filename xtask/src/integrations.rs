@@ -1,0 +1,63 @@
+//! Checks and tests of the Python packages in `integrations`.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::binaries::{self, Binary};
+use crate::run::{all_errors, command, root, run};
+use crate::{setup, tools};
+
+/// Their pins are independent of those in `tests/requirements.txt`, so they have an environment of their own.
+fn environment() -> PathBuf {
+    tools::installed().join("integrations")
+}
+
+fn install_tools() -> Result<(), String> {
+    setup::python_environment(&environment(), "integrations/requirements.txt")
+}
+
+fn tool(name: &str) -> Command {
+    let mut tool = command(environment().join("bin").join(name));
+    tool.current_dir(root().join("integrations"));
+    tool
+}
+
+/// Checks formatting, lints and types.
+pub(crate) fn check() -> Result<(), String> {
+    install_tools()?;
+    all_errors([
+        run(tool("ruff").args(["format", "--check"])),
+        run(tool("ruff").arg("check")),
+        run(&mut tool("mypy")),
+    ])
+}
+
+pub(crate) fn tooz(binaries: &[Binary]) -> Result<(), String> {
+    test(binaries::program(binaries)?, &["test_tooz.py"])
+}
+
+pub(crate) fn patroni(binaries: &[Binary]) -> Result<(), String> {
+    test(binaries::program(binaries)?, &["test_patroni_store.py", "test_recipe.py", "test_patroni.py"])
+}
+
+pub(crate) fn patroni_on_etcd() -> Result<(), String> {
+    test(&tools::ETCD.need()?, &["test_patroni.py"])
+}
+
+/// Installs the packages with pip, and runs test files against a cluster of `server`.
+fn test(server: &Path, files: &[&str]) -> Result<(), String> {
+    install_tools()?;
+    run(tool("pip").args([
+        "install",
+        "--quiet",
+        "--no-index",
+        "--no-build-isolation",
+        "./tooz",
+        "./patroni",
+    ]))?;
+    run(command(root().join("integrations/tests/run"))
+        .env("PATH", tools::path()?)
+        .arg(environment())
+        .arg(server)
+        .args(files))
+}
