@@ -105,7 +105,10 @@ fn every_command_names_every_setting_that_it_ignores() {
     let all: BTreeSet<String> = commands.iter().flat_map(|(_, variables)| variables.clone()).collect();
     assert!(commands.len() > 25 && all.len() > 60, "{commands:?}");
     let key = |variable: &str| variable["PAXOSKV_".len()..].to_lowercase().replace('_', "-");
-    let has_key = |key: &String| !key.starts_with("pass-") && key != "seat" && key != "keys-prefix";
+    let has_key = |key: &String| {
+        !key.starts_with("pass-")
+            && !["seat", "keys-prefix", "set-ttl", "erase-prefix"].contains(&key.as_str())
+    };
     // The shell of `demo` reads further variables, and is tested below.
     for (command, own) in commands.iter().filter(|(command, _)| command != "demo") {
         let line = line_for(command, own);
