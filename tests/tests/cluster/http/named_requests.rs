@@ -1,5 +1,6 @@
 //! Requests for locks that the client names, and whose sessions it renews itself.
 
+use paxoskv_tests::http::Connection;
 use paxoskv_tests::processes::{Cluster, until};
 
 use super::sessions::{at, session_of};
@@ -54,6 +55,15 @@ fn a_waiter_that_renews_itself_is_sent_away_by_a_node_without_a_quorum() {
     let session = session_of(&at(&cluster, 1, "POST /v1/sessions?ttl=10m"));
     cluster.kill(2);
     cluster.kill(3);
-    let wait = format!("POST /v1/locks/a?session={session}&request=0&renew=false&wait=1h");
-    assert_eq!(at(&cluster, 1, &wait).is(504).json()["code"], "NoQuorum");
+    let wait = format!("POST /v1/locks/a?session={session}&renew=false&wait=1h");
+    let [plain, streamed] =
+        [("request=0", "application/json"), ("request=1&timeout=1s", "text/event-stream")]
+            .map(|(more, kind)| {
+                Connection::to(&cluster.address(1)).send(&format!("{wait}&{more}"), &[("accept", kind)], b"")
+            })
+            .map(|pending| pending.response().read_to_end());
+    // Behind a load balancer, only a new connection can lead to another node.
+    assert_eq!([plain.header("connection"), streamed.header("connection")], [Some("close"); 2]);
+    assert_eq!(plain.is(504).json()["code"], "NoQuorum");
+    assert!(String::from_utf8_lossy(&streamed.is(200).body).contains("NoQuorum"));
 }

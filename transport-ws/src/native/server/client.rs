@@ -171,8 +171,10 @@ impl Client {
             // After an unread body, hyper may close the connection without notice, and fail the client's next request.
             let is_reusable = is_read.load(Ordering::Relaxed)
                 && !is_browser
-                // The node may be about to stop, and a load balancer may know a better one.
-                && response.status() != StatusCode::SERVICE_UNAVAILABLE
+                // The node may be about to stop or cut off, and a load balancer may know a better one.
+                && !matches!(response.status(), StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT)
+                // A stream reports such a failure in its last event, when it is too late for a header.
+                && response.headers().get(header::CONTENT_TYPE).is_none_or(|kind| kind != "text/event-stream")
                 && slot.may_stay_open()
                 && self.responses.fetch_add(1, Ordering::Relaxed) + 1 < MAX_REQUESTS;
             if !is_reusable {
