@@ -176,7 +176,8 @@ pub(super) async fn get(
         return Ok(tagged(StatusCode::NOT_MODIFIED.into_response(), &found));
     }
     let mut response = body::found(&served.texts, &found, &head.headers).await?;
-    if !found.leases().is_empty() {
+    // Looking up a TTL can need a quorum, which a local read must not wait for.
+    if !found.leases().is_empty() && !query.local.0 {
         expiry::add(&served.cluster, &found, within(query.timeout), response.headers_mut()).await;
     }
     Ok(response)
