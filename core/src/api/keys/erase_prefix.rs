@@ -94,8 +94,7 @@ impl ErasePrefix {
         let caller = Caller { cluster: call.cluster.clone(), limit: Limit::Until(call.due) };
         let keys = Keys::new(caller, &self.prefix).bucket(bucket.name()).consistent();
         let erases = keys.enumerate().map(move |(earlier, listed)| {
-            let effect = if earlier == 0 { Effect::None } else { Effect::Unknown };
-            erase(call.clone(), listed.map_err(|error| error.with_effect(effect)))
+            erase(call.clone(), if earlier == 0 { listed } else { listed.map_err(after_others) })
         });
         erases.buffered(CONCURRENCY).boxed()
     }
@@ -105,9 +104,17 @@ async fn erase(call: Call, listed: Result<Listed, Error>) -> Result<Erasure, Err
     let Listed { key, found } = listed?;
     let key = key.decode()?;
     let Ok(latch) = latch_of(&found) else { return Ok(Erasure::Permanent(key)) };
-    call.end(latch).await?;
+    call.end(latch).await.map_err(after_others)?;
     free_session(&call, &found).await;
     Ok(Erasure::Erased(key))
+}
+
+/// Other keys may have been erased, so the error must not promise that the call had no effect.
+fn after_others(error: Error) -> Error {
+    match error {
+        Error::Overloaded { .. } => Error::Timeout { effect: Effect::Unknown },
+        other => other.with_effect(Effect::Unknown),
+    }
 }
 
 impl IntoFuture for ErasePrefix {
