@@ -20,7 +20,7 @@ async function request(cluster, seat, options) {
   const released = new AbortController();
   const release = () => (released.abort(), lock.release());
   afterHide(release, released.signal);
-  return { seat, release, lost: lock.lost };
+  return { seat, release, released: released.signal, lost: lock.lost };
 }
 
 /** Takes the first of these seats that is free, if one is. */

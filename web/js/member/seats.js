@@ -6,6 +6,7 @@
 import { CLOSED, DELETED } from "../browser/database.js";
 import { onFreeze } from "../browser/page.js";
 import { holders, onRequest, takeByForce, tryLowest, waitForAny } from "../browser/seat_locks.js";
+import { SeatPings, answerPings } from "../browser/seat_pings.js";
 import { clock } from "../common/clock.js";
 import { ignore } from "../common/errors.js";
 import { nextTurn } from "../common/waiting.js";
@@ -130,6 +131,7 @@ export class Seats {
   async hold() {
     const { leaving, changes } = this.#tab;
     if (this.#plan.fills) onRequest(this.#plan.name, (seats) => this.#later(() => this.#give(seats)), leaving);
+    if (this.#plan.fills) this.#watchForHangs();
     for (let seen; !leaving.aborted; ) {
       const { version, status } = this.#tab;
       if (status && version !== seen) await this.#record(status);
@@ -159,7 +161,7 @@ export class Seats {
     else if (!this.#line && this.#wanted.size > 0) this.#joinLine();
     if (!this.#plan.fills || this.#away.length === 0) return false;
     await this.#fill();
-    if (this.#awayFor >= HANGS) await this.#takeByForce();
+    if (this.#awayFor >= HANGS) await this.#takeByForce(this.#away);
     return true;
   }
 
@@ -240,10 +242,23 @@ export class Seats {
     }
   }
 
+  /** Seats without which there is no quorum are taken early, because every call waits for them. */
+  #watchForHangs() {
+    const pings = new SeatPings(this.#plan.name, this.#plan.setup.peerTimeout);
+    const ifNeeded = (seats) => (seats.length >= this.#there / 2 ? seats : []);
+    const watched = () => ifNeeded(this.#others.filter((seat) => seat <= this.#there && !this.#lost.has(seat)));
+    const rescue = async () => {
+      const seats = ifNeeded(await pings.hung());
+      if (seats.length > 0) await this.#takeByForce(seats);
+    };
+    // A page that is on its way out may not get a channel.
+    pings.watch(watched, () => this.#later(rescue), this.#tab.leaving).catch(ignore);
+  }
+
   /** Takes seats from tabs that hang. */
-  async #takeByForce() {
+  async #takeByForce(seats) {
     this.#awayFor = 0;
-    for (const seat of this.#others.filter((seat) => this.#away.includes(seat) && !this.#lost.has(seat))) {
+    for (const seat of this.#others.filter((seat) => seats.includes(seat) && !this.#lost.has(seat))) {
       if (this.#awake.signal.aborted || this.#tab.leaving.aborted) return;
       const lock = await takeByForce(this.#plan.name, seat).catch(ignore);
       if (lock && (await this.#take(lock).catch(ignore))) this.stolen.add(seat);
@@ -256,6 +271,7 @@ export class Seats {
     const [tab, awake] = [this.#tab, this.#awake.signal];
     let node;
     try {
+      if (this.#plan.fills) answerPings(this.#plan.name, lock.seat, [tab.leaving, awake, lock.lost, lock.released]);
       // After the site's data was cleared, this tab would bootstrap a second cluster.
       if (tab.hasJoined) await tab.siteData?.check();
       node = await Node.start(tab, lock.seat, [tab.leaving, awake, lock.lost]);

@@ -85,6 +85,7 @@ export interface JoinOptions extends CallOptions {
   /**
    * A link to a native node is closed after this much silence, or up to three times as much if round trips are slow.
    * A link between tabs is closed after seven times as much. At least 10 ms. 2 s unless set, or 3 s among tabs.
+   * Hung tabs that block the quorum lose their seats after this time, but no sooner than after 3 s.
    */
   peerTimeout?: Milliseconds | undefined;
   /** The time between heartbeats on such links. At least 10 ms. 500 ms unless set. */

@@ -25,6 +25,7 @@ ship! {
     "/js/browser/lock_ways.js"
     "/js/browser/page.js"
     "/js/browser/seat_locks.js"
+    "/js/browser/seat_pings.js"
     "/js/browser/web_locks.js"
     "/js/common/adaptive_timeout.js"
     "/js/common/ambiguous_keys.js"

@@ -130,6 +130,10 @@ fn the_page_shows_a_seat_whose_tab_hangs_and_that_it_is_taken_by_force() {
     // Only a tab with a seat knows the roster. To any other tab, a silent seat looks free.
     two.shows("#seats [data-seat='1'][title^='Store'] .how", "connected");
     two.shows("#seats [data-state=self][title^='Store'] .how", "this tab");
+    // With this tab the quorum survives, so the seat is taken only after its links have timed out.
+    let third = browser.tab(&site);
+    third.join("by-hand", json!({ "seat": [2, 3] }));
+    third.gets_a_seat();
     one.run("(window.prompts = new BroadcastChannel('alert')).onmessage = () => alert('wait')");
     two.run("new BroadcastChannel('alert').postMessage(0)");
     two.shows(how, "no answer");
@@ -316,9 +320,64 @@ fn a_frozen_tab_has_given_its_seats_up() {
     one.up(3);
     one.freeze(true);
     two.join("demo", json!({}));
-    // It would take half a minute to notice that a tab hangs.
     two.run("await cluster.put('meanwhile', 2, { timeout: 10_000 })");
+    assert_eq!(two.run("return (await cluster.status()).seats.some(({ stolen }) => stolen)"), false);
     one.freeze(false);
     assert_eq!(one.put("after", json!(3))["won"], true);
     assert_eq!(one.get("meanwhile")["value"], 2);
+}
+
+/// The dialog's tab has two of the three seats. Its links would time out only after 21 s.
+#[test]
+fn a_dialog_in_one_of_two_tabs_stalls_puts_for_a_few_pings() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
+    let [one, two] = browser.tabs::<2>(&site);
+    one.join("demo", json!({}));
+    one.run(HOLD);
+    one.up(3);
+    two.join("demo", json!({}));
+    two.gets_a_seat();
+    two.up(3);
+    one.run(
+        "(window.prompts = new BroadcastChannel('alert')).onmessage = () => alert(prompts.postMessage(0))",
+    );
+    let stall = two.run(
+        "const [prompts, pings] = ['alert', 'paxoskv/demo/pings'].map((name) => new BroadcastChannel(name));
+         await new Promise((shown) => ((prompts.onmessage = shown), prompts.postMessage(0)));
+         let count = 0;
+         pings.onmessage = ({ data }) => (count += data === 'ping');
+         const start = performance.now();
+         await cluster.put('meanwhile', 1);
+         return { pings: count, milliseconds: performance.now() - start }",
+    );
+    println!("{stall}");
+    assert!((1..10).contains(&stall["pings"].as_u64().unwrap()), "{stall}");
+    assert_eq!(two.run("return cluster.lock('door', { ifAvailable: true }, (held) => held)"), json!(null));
+    one.close_dialog();
+    assert_eq!(one.get("meanwhile")["value"], 1);
+    two.put("please", json!(1));
+    assert_eq!(one.run("return window.held"), true);
+}
+
+/// The first tab acts like one of an older release.
+#[test]
+fn a_tab_that_knows_no_pings_keeps_its_seats() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
+    let [one, two] = browser.tabs::<2>(&site);
+    one.run(
+        "const [request, renamed] = [navigator.locks.request, (name) => name.replace('/pings', '/unknown')];
+         navigator.locks.request = (name, ...rest) => request.call(navigator.locks, renamed(name), ...rest);
+         BroadcastChannel = class extends BroadcastChannel { constructor(name) { super(renamed(name)); } }",
+    );
+    one.join("demo", json!({}));
+    one.up(3);
+    two.join("demo", json!({}));
+    let is_stolen = two.run(
+        "let count = 0;
+         (window.pings = new BroadcastChannel('paxoskv/demo/pings')).onmessage = ({ data }) => (count += data === 'ping');
+         const isStolen = async () => (await cluster.status()).seats.some(({ stolen }) => stolen);
+         while (count < 6 && !(await isStolen())) await new Promise((later) => setTimeout(later, 100));
+         return isStolen()",
+    );
+    assert_eq!(is_stolen, false);
 }
