@@ -106,7 +106,7 @@ export interface Cluster extends Disposes {
   send(to: SessionLike, message: unknown, options?: TimedOptions): Promise<void>;
   /** Like `send`, and resolves to the answer: for that it waits until the other tab answers or is gone. */
   call<A = unknown>(to: SessionLike, request: unknown, options?: TimedOptions): Promise<A>;
-  /** The messages to this tab. */
+  /** The messages to this tab. Each reaches one loop: for several readers, use `"paxoskv/messages"`. */
   messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
 
   /** Leaves: what this tab holds is free. A page that is left does this by itself. */

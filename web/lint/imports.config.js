@@ -14,6 +14,7 @@ const MAY_IMPORT = {
   "testing.js": ["testing/"],
   "http.js": ["http/"],
   "lite.js": ["lite/"],
+  "messages.js": ["common/"],
   "react.js": ["react/"],
 
   // Hosts. None imports another. In `tabs`, `join` with a pass returns an HTTP client.

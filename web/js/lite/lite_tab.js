@@ -3,6 +3,7 @@
 import { DISPOSE } from "../common/dispose.js";
 import { PaxosError, invalid } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
+import { warn } from "../common/warn.js";
 import { withoutProxies } from "./values.js";
 import { noOptions } from "./warnings.js";
 
@@ -45,7 +46,7 @@ export class Tab {
     this.#mouth = new BroadcastChannel(scope);
     this.#ear.onmessage = ({ data }) => {
       if (data.to?.startsWith(this.id)) this.#deliver(data);
-      this.#notify(data);
+      for (const listener of [...this.#listeners]) listener(data);
     };
     // A browser may keep a page that was left, and its locks with it.
     if (globalThis.window) addEventListener("pagehide", (event) => this.#hide(event), { signal: this.over });
@@ -116,10 +117,6 @@ export class Tab {
     if (!this.over.aborted) this.#mouth.postMessage(message);
   }
 
-  #notify(message) {
-    for (const listener of [...this.#listeners]) listener(message);
-  }
-
   /** Resolves to the first thing that `wanted` makes of what is said from now on. */
   on(wanted, signal) {
     return new Promise((resolve) => {
@@ -132,13 +129,13 @@ export class Tab {
     });
   }
 
-  #deliver({ to, id, from, data, asks }) {
+  #deliver(message) {
+    const { to, id, asks } = message;
     const mailbox = this.#mailboxes.get(to);
     if (!mailbox) return this.say({ re: id, isClosed: true });
     if (mailbox.length >= MAILBOX) return this.say({ re: id, error: ["Overloaded", "the mailbox is full"] });
-    mailbox.push({ id, from, data, asks });
+    mailbox.push(message);
     if (!asks) this.say({ re: id });
-    this.#notify({ mail: mailbox });
   }
 
   /** Keeps one mailbox under several addresses until `ended` is aborted. Requests left in it are reported as unread. */
@@ -159,10 +156,13 @@ export class Tab {
     const mailbox = this.#mailboxes.get(address) ?? [];
     while (!over.aborted) {
       const turn = new AbortController();
-      const arrived = this.on(({ mail }) => mail === mailbox, turn.signal);
-      if (!mailbox.length) await Promise.race([arrived, aborted(over, turn.signal)]);
+      if (!mailbox.length) await Promise.race([this.on(() => mailbox.length, turn.signal), aborted(over, turn.signal)]);
       turn.abort();
-      if (!mailbox.length) continue;
+      if (over.aborted) return;
+      if (!mailbox.length) {
+        warn('another messages() loop took a message; import "paxoskv/messages"');
+        continue;
+      }
       const { id, from, data } = mailbox.shift();
       this.say({ took: id });
       const answer = async (value, options) => {
@@ -178,7 +178,7 @@ export class Tab {
     const [id, turn] = [crypto.randomUUID(), new AbortController()];
     let took = false;
     this.on((message) => void (took ||= message.took === id), turn.signal);
-    const answered = this.on(({ re, ...answer }) => re === id && answer, turn.signal);
+    const answered = this.on((message) => message.re === id && message, turn.signal);
     this.say({ to, id, from: this.id, data, asks });
     try {
       let answer = await Promise.race([answered, lost(turn.signal).then(() => {})]);
@@ -188,7 +188,7 @@ export class Tab {
         await sleep(200, turn.signal);
         return { isClosed: true };
       };
-      if (!answer) answer = await Promise.race([answered, gone(), sleep(1_000, turn.signal)]);
+      answer ??= await Promise.race([answered, gone(), sleep(1_000, turn.signal)]);
       if (answer?.error) throw new PaxosError(...answer.error);
       if (!answer || took && answer.isClosed) {
         throw new PaxosError("Timeout", "the receiver lost leadership or left; the request may have run");

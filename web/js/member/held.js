@@ -181,7 +181,8 @@ export class Owner {
   #messages({ signal }) {
     if (this.outlivesTab) throw invalid("a session with a TTL cannot receive messages");
     this.#usesSession = true;
-    return this.#holding ? messages(this.#tab, () => this.#holding.messages(), signal) : new Iteration(async () => {});
+    if (!this.#holding) return new Iteration(async () => {});
+    return messages(this.#tab, this.session, () => this.#holding.messages(), signal);
   }
 
   /** Tells the holder, and only then releases it. */

@@ -9,6 +9,7 @@ import { unlessAborted } from "../common/waiting.js";
 import { follow, timed } from "./calls.js";
 import { whileQuorum } from "./cleanup.js";
 import { Handle } from "./handle.js";
+import { warnOfOtherReaders } from "./readers.js";
 import { cannotDetach } from "./tenure.js";
 
 /** A message that this tab has received. If its sender waits for an answer, it hears that there will be none when nobody has this any more. */
@@ -32,7 +33,8 @@ class Message extends Handle {
 }
 
 /** The messages of a stream of the node. */
-export const messages = (tab, begin, signal) => tab.iterate(begin, signal, (received) => new Message(tab, received));
+export const messages = (tab, session, begin, signal) =>
+  warnOfOtherReaders(tab, session, tab.iterate(begin, signal, (received) => new Message(tab, received)), signal);
 
 /** Opens a session, or gives the tab's own. There is one object for each, however often it is asked for. */
 export async function openSession(tab, isOwn, { ttl = undefined, timeout, signal }) {

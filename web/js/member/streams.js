@@ -43,7 +43,7 @@ export function ownMessages(tab, { signal, endWithSession }) {
     const { session, opened } = own;
     // A session that was closed meanwhile has given up its handle.
     const isOpen = tab.sessions.get(session.id)?.opened === opened;
-    const received = isOpen ? messages(tab, () => opened.messages(), signal) : undefined;
+    const received = isOpen ? messages(tab, session.id, () => opened.messages(), signal) : undefined;
     return { received, own };
   };
   /** @param {AbortSignal[]} signals */

@@ -464,6 +464,8 @@ export interface Cluster extends Disposes {
    * The messages to this tab's own `session`, and to each one that replaces it. Ends when the tab has left, or itself
    * ends the session with `close` or a successful `endSession`. With `endWithSession`, it also ends when the session
    * is lost, as in sleep, so that the caller can put its keys again.
+   *
+   * Each message reaches one loop. For several readers, use `subscribe` from `"paxoskv/messages"`.
    */
   messages<T = unknown>(options?: CallOptions & { endWithSession?: boolean | undefined }): Iteration<Message<T>>;
 

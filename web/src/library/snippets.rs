@@ -51,6 +51,7 @@ ship! {
     "/js/member/link_port.js"
     "/js/member/node.js"
     "/js/member/plan.js"
+    "/js/member/readers.js"
     "/js/member/seats.js"
     "/js/member/session.js"
     "/js/member/spare.js"
