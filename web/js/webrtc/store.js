@@ -1,7 +1,6 @@
 // A device's store. It has one per room, whichever seat it holds, and its tabs take turns to open it.
 
 import { Channel } from "../browser/channel.js";
-import { result } from "../browser/database.js";
 import { takeByForce, waitForAny } from "../browser/seat_locks.js";
 import { acquire, post } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
@@ -10,6 +9,7 @@ import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
 import { checkedStorage } from "../storage/checked_store.js";
 import { inIndexedDb } from "../storage/stores.js";
+import { deleteDatabase } from "./deletion.js";
 
 /** @import { Tab } from "../member/tab.js" */
 /** @import { StorageHook } from "../types/hooks.js" */
@@ -109,10 +109,10 @@ export function deferDeletion({ plan }, until) {
   if (!plan.storage) post(`paxoskv/${plan.name}/seating`, until);
 }
 
-/** @type {<T>(request: Promise<T>) => Promise<T>} */
+/** @type {<T>(request: (late: AbortSignal) => Promise<T>) => Promise<T>} */
 function unlessBlocked(request) {
   const blocked = () => new Error("the browser's database is blocked: close this site's other tabs, and try again");
-  return clock.within(DELETING, blocked, (/** @type {AbortSignal} */ late) => unlessAborted(request, late));
+  return clock.within(DELETING, blocked, (/** @type {AbortSignal} */ late) => unlessAborted(request(late), late));
 }
 
 /** @param {string} name */
@@ -124,10 +124,10 @@ export async function deleteDatabases(name) {
   const outwait = (/** @type {AbortSignal} */ signal) => acquire(`paxoskv/${name}/seating`, { signal });
   try {
     (await clock.within(HANDING_OVER, inUse, outwait)).release();
-    const listed = (await unlessBlocked(indexedDB.databases())).map((database) => database.name);
+    const listed = (await unlessBlocked(() => indexedDB.databases())).map((database) => database.name);
     // A tab that has just left may still be creating the store. It is not listed yet, but a deletion waits for it.
     for (const found of new Set([`paxoskv/${name}/${SLOT}`, ...listed])) {
-      if (found?.startsWith(`paxoskv/${name}/`)) await unlessBlocked(result(indexedDB.deleteDatabase(found)));
+      if (found?.startsWith(`paxoskv/${name}/`)) await unlessBlocked((late) => deleteDatabase(found, late));
     }
   } catch (error) {
     storageFailed(error);

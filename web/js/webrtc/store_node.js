@@ -14,6 +14,9 @@ import { deviceStore, emptyStore } from "./store.js";
 /** The pause after a node has failed, in milliseconds. */
 const RETRY = 1_000;
 
+/** How long a tab that leaves waits for its store, in milliseconds. A blocked deletion keeps it from opening. */
+const OPENING = 10_000;
+
 /** Devices of earlier releases claim an absent device's seat, which a node allows only if it has an `autoReplace`. */
 const AUTO_REPLACE = 24 * 60 * 60 * 1000;
 
@@ -70,7 +73,10 @@ export class StoreNode {
     const node = await Node.start({ plan, changed: () => tab.changed() }, seat, [this.#signal]);
     this.node = node;
     this.#unlisten = onAbort([this.#signal], () => (tab.leaving.aborted ? node.leave() : node.stop()));
-    await tab.changes.until(() => node.status || node.hasEnded);
+    const isOpen = () => node.status || node.hasEnded;
+    await tab.changes.until(() => isOpen() || tab.leaving.aborted);
+    const giveUp = () => (node.stop(), tab.leaving.reason);
+    await clock.within(OPENING, giveUp, (/** @type {AbortSignal} */ late) => tab.changes.until(isOpen, late));
     this.isLinked = Boolean(links);
     tab.changed();
   }

@@ -6,7 +6,10 @@ use paxoskv_browsers::{Browser, Kind, Process, Site, Tab, in_all_browsers};
 use paxoskv_tests::processes::{free_port, program};
 use serde_json::{Value, json};
 
-in_all_browsers!(tabs_share_one_seat_until_the_room_is_deleted);
+in_all_browsers!(
+    tabs_share_one_seat_until_the_room_is_deleted,
+    a_leaked_connection_does_not_block_a_deletion
+);
 
 pub(crate) const PAGE: &str = include_str!("../../../../web/examples/bundlers/room/page.js");
 const AGAIN: &str = include_str!("../../../../web/examples/bundlers/room/again.js");
@@ -68,17 +71,38 @@ fn tabs_share_one_seat_until_the_room_is_deleted(kind: Kind) {
     second.put("k", json!(1));
     assert_eq!(second.run("return (await cluster.status()).seats.length"), 1);
     second.run("await until(cluster.networks(), ({ peers }) => peers[0]?.seat === 1)");
-    // Let the put's deferred write finish. WebKit can leak the connection of a tab that closes during a commit.
-    first.run("await new Promise((later) => setTimeout(later, 500))");
     first.close();
     second.sits(1);
     assert_eq!(second.get("k")["value"], 1);
 
     fails(&second, "await rooms.deleteRoom(cluster.ticket)", "Refused", "leave it in every tab");
     second.run("await cluster.leave(); await rooms.deleteRoom(cluster.ticket)");
-    assert_eq!(databases(&second), json!([]));
+    // If WebKit has leaked the first tab's connection, it still lists the emptied store.
+    let may_remain = if kind == Kind::WebKit { "`paxoskv/${cluster.name}/1`" } else { "null" };
+    let others =
+        format!("return (await indexedDB.databases()).filter(({{ name }}) => name !== {may_remain})");
+    assert_eq!(second.run(&others), json!([]));
     second.run(&join);
     fails(&second, "await cluster.put('k', 2, { timeout: 1500 })", "NoQuorum", "No other device");
+}
+
+/// The connection stands for one that WebKit keeps after its tab has closed during a commit.
+fn a_leaked_connection_does_not_block_a_deletion(kind: Kind) {
+    let (browser, site, (_relay, address)) = (Browser::start(kind), Site::new(), relay(&[]));
+    let tab = open(&browser, &site);
+    let ticket = create(&tab, &address);
+    let script = "const { result } = await import('/pkg/browser/database.js');
+         window.leaked = await result(indexedDB.open(`paxoskv/${cluster.name}/1`));
+         const hasData = async () => (await result(leaked.transaction('log').objectStore('log').count())) > 0;
+         await cluster.leave();
+         const before = await hasData();
+         await rooms.deleteRoom(cluster.ticket);
+         return [before, await hasData()]";
+    assert_eq!(tab.run(script), json!([true, false]));
+    join(&tab, &ticket);
+    fails(&tab, "await cluster.get('k', { timeout: 100 })", "NoQuorum", "No other device");
+    tab.run("await cluster.leave(); leaked.close(); await rooms.deleteRoom(cluster.ticket)");
+    assert_eq!(databases(&tab), json!([]));
 }
 
 #[test]
