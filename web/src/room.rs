@@ -22,15 +22,14 @@ pub struct Seating {
 
 #[wasm_bindgen]
 impl Seating {
-    /// `options` has `replaceAfter`, `shrink` and the nodes' settings.
+    /// `options` has `replaceAfter`, `shrinkAfter`, `shrink` and the nodes' settings.
     #[wasm_bindgen(constructor)]
     pub fn new(observer: &Node, options: JsValue) -> Self {
         let options = Setup(options);
+        let time = |name| options.number(name).filter(|time| time.is_finite()).map(|time| time as u64);
         let policy = Policy {
-            replace_after: options
-                .number("replaceAfter")
-                .filter(|time| time.is_finite())
-                .map(|time| time as u64),
+            replace_after: time("replaceAfter"),
+            shrink_after: time("shrinkAfter"),
             shrink: options.flag("shrink"),
             heartbeat: options.settings().heartbeat.as_millis() as u64,
         };
@@ -52,6 +51,7 @@ impl Seating {
             is_offline: host.flag("isOffline"),
             is_urged: host.flag("isUrged"),
             wants_copy: host.flag("wantsCopy"),
+            spectators: host.number("spectators").unwrap_or_default() as u32,
         };
         Call::new(async move { Ok((seating.step(host, node.as_ref()).await?, seating.summary())) })
     }

@@ -23,7 +23,8 @@ async function runOut(tab, signal) {
 export async function arrive(tab, timeout, signal) {
   const [seating, done] = [/** @type {Seating} */ (/** @type {unknown} */ (tab.spare)), new AbortController()];
   // The tab asked for the store's lock before it connected, so with a quorum it has the store unless another tab does.
-  const hasArrived = () => tab.seat || (seating.hasStore ? seating.summary.hasArrived : tab.node.status.quorum);
+  const hasArrived = () =>
+    seating.hasStore ? seating.summary.hasArrived && (tab.seat || !seating.holdsSeat) : tab.node.status.quorum;
   seating.isJoining = true;
   tab.changed();
   try {

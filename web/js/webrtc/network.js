@@ -19,21 +19,26 @@ const checked = (bus) => ({
   },
 });
 
+/** Ends the label of a tab that has joined with `vote: false`. */
+const SPECTATOR = "/spectator";
+
 export class Transports {
   onchange = ignore;
   /** @type {() => boolean | undefined} Whether a full relay must admit this tab, once that is known. */
   holdsSeat = () => undefined;
   #id = randomHex(8);
   #shared;
+  #suffix;
   /** @type {Report} */
   #observer = { signalling: "connecting", peers: [] };
   /** @type {Report | undefined} */
   #seat;
 
-  /** @param {{ secret: Uint8Array, relay?: string, signalling?: Signalling, iceServers?: RTCIceServer[] }} options */
+  /** @param {import("../webrtc.js").RoomOptions & { secret: Uint8Array, vote?: boolean }} options */
   constructor({ secret, relay, signalling, ...options }) {
     const way = signalling ? { signalling: checked(signalling) } : { relay, role: () => this.#role() };
     this.#shared = { secret, ...iceSetup(options), ...way };
+    this.#suffix = options.vote === false ? SPECTATOR : "";
   }
 
   /** @param {number} [seat] Returns `setup.webrtc` for the node that claims this seat, or for the observer. */
@@ -46,7 +51,7 @@ export class Transports {
     };
     // The nodes of one tab are linked in memory.
     const group = parseInt(this.#id.slice(0, 8), 16);
-    return { ...this.#shared, group, label: `${this.#id}/${seat ?? ""}`, onchange };
+    return { ...this.#shared, group, label: `${this.#id}/${seat ?? ""}${this.#suffix}`, onchange };
   }
 
   #role() {
@@ -58,6 +63,11 @@ export class Transports {
   /** The number of other devices' stores in reach: an observer is linked to nothing else. */
   get otherStores() {
     return this.#observer.peers.filter(({ label }) => !label.startsWith(this.#id)).length;
+  }
+
+  /** The number of tabs that are linked to this device's store, and will never take a seat. */
+  get spectators() {
+    return this.#seat?.peers.filter(({ label }) => label.endsWith(SPECTATOR)).length ?? 0;
   }
 
   get isSeatConnected() {

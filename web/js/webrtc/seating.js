@@ -24,6 +24,12 @@ import { StoreNode } from "./store_node.js";
 /** How often `take` checks whether another device has the seat, in milliseconds. */
 const POLL = 100;
 
+/**
+ * How long a seat may be absent unless `replaceAfter` is set, in milliseconds. A standby is quick, because the next tab
+ * to close would stop the room. Shrinking gives up fault tolerance, so it waits for a reload.
+ */
+const [REPLACE_AFTER, SHRINK_AFTER] = [500, 5_000];
+
 /** Takes the place of a tab's `Spare`. */
 export class Seating {
   /** @type {Partial<Summary>} */
@@ -34,6 +40,10 @@ export class Seating {
   isJoining = false;
   /** Whether `recover` waits for `unmerged` to reach 0. */
   wantsCopy = false;
+  /** Whether another tab is recovering. Without a quorum, a store that has no seat would otherwise stay unlinked. */
+  offersCopy = false;
+  /** The number of other devices that do the same for this tab, whether or not they are linked yet. */
+  offeredCopies = 0;
   /** Whether the seat moves to another device when the tab leaves. A page that is hidden may be reloading. */
   handsOver = false;
 
@@ -68,7 +78,7 @@ export class Seating {
   /** During a recovery: the number of other devices' stores in reach whose data this one may lack. */
   get unmerged() {
     const { linked = 0, merged = 0 } = this.summary;
-    return Math.max(linked, this.#room.transports.otherStores) - merged;
+    return Math.max(linked, this.#room.transports.otherStores, this.offeredCopies) - merged;
   }
 
   get nodes() {
@@ -162,7 +172,9 @@ export class Seating {
   /** @param {AbortSignal} signal */
   async #serve(signal) {
     const tab = this.#tab;
-    const machine = new tab.plan.wasm.Seating(tab.node.core, this.#room.options);
+    const { replaceAfter, ...options } = this.#room.options;
+    const times = { replaceAfter: replaceAfter ?? REPLACE_AFTER, shrinkAfter: replaceAfter ?? SHRINK_AFTER };
+    const machine = new tab.plan.wasm.Seating(tab.node.core, { ...options, ...times });
     const turn = (this.#turn = new StoreNode(tab, this.#room.transports, signal));
     try {
       while (await this.#step(machine, turn, signal));
@@ -193,7 +205,7 @@ export class Seating {
     });
     const { action, argument, currentAt, ...summary } = step;
     this.currentAt = currentAt ?? this.currentAt;
-    turn.keepsRemoved = summary.hasCopy && (this.#room.options.shrink || this.wantsCopy);
+    turn.keepsRemoved = summary.hasCopy && (this.#room.options.shrink || this.wantsCopy || this.offersCopy);
     if (summary.hasCopy) turn.removed = undefined;
     if (JSON.stringify(summary) !== JSON.stringify(this.summary)) {
       this.summary = summary;
@@ -211,7 +223,8 @@ export class Seating {
     return {
       now: performance.now(),
       isJoining: this.isJoining,
-      wantsCopy: this.wantsCopy,
+      wantsCopy: this.wantsCopy || (this.offersCopy && this.summary.hasCopy),
+      spectators: this.#room.transports.spectators,
       isLeaving: this.#isLeaving,
       isOffline: this.#room.transports.isOffline,
       isUrged: [...this.#requests].some(({ store }) => store === this.summary.absent),

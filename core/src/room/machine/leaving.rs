@@ -89,7 +89,7 @@ impl Machine {
 
     fn expects_standby(&self, status: &Status) -> bool {
         // Each of the other seats' devices has an observer too.
-        let has_guests = status.observers as usize >= status.up();
+        let has_guests = status.observers.saturating_sub(self.host.spectators) as usize >= status.up();
         if status.cluster_size > 1 {
             return has_guests && self.policy.replace_after.is_some() && !self.has_waited(GRACE)
                 || self.has_just_resumed();
@@ -105,10 +105,11 @@ impl Machine {
             return self.is_within(LINGER, self.company.left_at) || self.is_within(GRACE, self.started_at);
         }
         // If the room has just shrunk or this tab has reloaded, the other devices have yet to connect again.
-        let (after_change, after_start) =
-            if has_guests { (STALLED_ALONE, STALLED) } else { (STALLED, GRACE) };
-        let is_recent =
-            self.is_within(after_change, self.changed_at) || self.is_within(after_start, self.started_at);
+        let is_recent = if has_guests {
+            self.is_within(STALLED_ALONE, self.changed_at) || self.is_within(STALLED, self.started_at)
+        } else {
+            self.is_within(GRACE, self.started_at)
+        };
         is_recent || self.is_within(RECONNECT, self.linked_at)
     }
 
@@ -121,6 +122,6 @@ impl Machine {
             return Some(Decision::Act(if checks { Action::Observe } else { Action::Finish }));
         }
         let unlisted = remote.filter(|status| status.quorum && seats::standby(status, own.store).is_none());
-        finish_if(self.departure.is_released).or_else(|| self.propose(unlisted?, None))
+        finish_if(self.is_roster_confirmed).or_else(|| self.propose(unlisted?, None))
     }
 }

@@ -19,7 +19,7 @@ use crate::types::{Epoch, Gathered, NextRoster, Seat, Status, StoreId, StoreStat
 
 /// The time between steps while somebody waits for the outcome, while a seat is absent, and otherwise.
 const BUSY: Millis = 50;
-const ALERT: Millis = 250;
+const ALERT: Millis = 100;
 const IDLE: Millis = 1_000;
 
 /// A longer gap between two steps means that the device was asleep.
@@ -28,11 +28,16 @@ const MAX_GAP: Millis = 3_000;
 /// The timeout of a proposal. It grows by this much with each failure in a row.
 const TIMEOUT: Millis = 1_000;
 
+/// The time allowed for a proposal that was made just before a device returned.
+const IN_FLIGHT: Millis = 300;
+
 /// A device's options.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Policy {
     /// How long a seat's device may be absent. With `None`, this device succeeds nobody in a room of three seats.
     pub replace_after: Option<Millis>,
+    /// How long it may be absent before the room shrinks for lack of a successor.
+    pub shrink_after: Option<Millis>,
     /// Whether the room goes back to one seat when there is no successor. All devices agree on this.
     pub shrink: bool,
     /// The interval at which standbys copy.
@@ -54,6 +59,8 @@ pub struct Host {
     pub is_urged: bool,
     /// Whether the application is waiting for [`Summary::gathered`], to recover a room without a quorum.
     pub wants_copy: bool,
+    /// How many of the observers that are linked to the host's node are known never to take a seat.
+    pub spectators: u32,
 }
 
 /// What the host does next. It first stops its node, unless it is to wait. A node may also end by itself: if that is
@@ -83,7 +90,7 @@ pub struct Summary {
     pub holds_seat: bool,
     /// Whether a new room can start from that store.
     pub has_copy: bool,
-    /// Whether the device stays without a seat until another comes or goes.
+    /// Whether the device keeps its seat, or stays without one, until another comes or goes.
     pub has_arrived: bool,
     /// The store of the seat that is absent.
     pub absent: Option<StoreId>,
@@ -144,12 +151,16 @@ pub(super) struct Machine {
     is_remote_new: bool,
     /// The seat that a roster has given to the store, which the store itself may not have learned.
     given: Option<Seat>,
+    /// Whether a node has ended while the store had a seat.
+    has_lost_seat: bool,
     absence: Absence,
     company: Company,
     asking: Request,
     deciding: Request,
     /// Consecutive proposals that have timed out.
     failures: u64,
+    /// Whether a quorum has confirmed, since the node started, that no roster follows the one that it was asked about.
+    is_roster_confirmed: bool,
     /// When the device joined or last woke.
     present_since: Option<Millis>,
     /// When the room was last seen to have all its standbys.
@@ -160,7 +171,9 @@ pub(super) struct Machine {
     started_at: Option<Millis>,
     /// The same, if the store already had a seat when it was opened.
     resumed_at: Option<Millis>,
-    /// When that node last had a link to another store.
+    /// When such a store first had a quorum.
+    met_quorum_at: Option<Millis>,
+    /// When the node last had a link to another store.
     linked_at: Option<Millis>,
     /// The latest [`StoreStatus::current_at`] of any node on the store.
     current_at: Option<u64>,
@@ -174,8 +187,6 @@ struct Departure {
     progress_at: Millis,
     /// The sum of the other stores' catch-up percentages.
     copied: u32,
-    /// Whether a quorum has confirmed that no roster seats this store.
-    is_released: bool,
 }
 
 impl Machine {
@@ -202,7 +213,7 @@ impl Machine {
     pub(super) fn decided(&mut self, has_next: Option<bool>) {
         self.deciding.is_pending = false;
         self.failures = if has_next.is_some() { 0 } else { self.failures + 1 };
-        self.departure.is_released = has_next == Some(false);
+        self.is_roster_confirmed = has_next == Some(false);
     }
 
     /// `report` comes from the node on the store, if one runs. Any action but waiting cancels the pending requests.
@@ -242,6 +253,7 @@ impl Machine {
         let Some(report) = report else {
             if matches!(self.node, Node::Linked | Node::Unlinked) {
                 // The node has ended by itself, and the store may have been emptied.
+                self.has_lost_seat |= self.given.is_some();
                 (self.own, self.given) = (None, None);
             }
             return;
@@ -269,7 +281,7 @@ impl Machine {
             _ => Node::None,
         };
         self.started_at = Some(self.host.now);
-        (self.asking, self.deciding, self.remote) = Default::default();
+        (self.asking, self.deciding, self.remote, self.is_roster_confirmed) = Default::default();
         Decision::Act(action)
     }
 
@@ -288,6 +300,9 @@ impl Machine {
             }
             Some(_) if held.is_none() => None,
             Some(_) if self.host.is_leaving => self.hand_over(own),
+            Some(_) if self.host.is_joining && own.status.quorum && self.is_seat_in_doubt() => {
+                self.confirm_seat(&own.status)
+            }
             Some(_) => self.resize(own),
             None if self.host.is_leaving => self.withdraw(own, remote),
             None if self.node == Node::Unlinked => Some(Decision::Act(Action::Stop)),
@@ -298,6 +313,24 @@ impl Machine {
             }
             None => self.seek_seat(own, remote?),
         }
+    }
+
+    /// A store that comes with a seat may have lost it while the device was away.
+    fn is_seat_in_doubt(&self) -> bool {
+        self.resumed_at.is_some() && !self.is_roster_confirmed
+    }
+
+    fn confirm_seat(&mut self, status: &Status) -> Option<Decision> {
+        let met_at = *self.met_quorum_at.get_or_insert(self.host.now);
+        let may_be_shrinking =
+            self.policy.shrink && status.cluster_size > 1 && self.host.now < met_at + IN_FLIGHT;
+        if may_be_shrinking { None } else { self.propose(status, None) }
+    }
+
+    /// A shrink that has cost this device its seat has also emptied a third device's store, which is about to return.
+    fn expects_growth(&self, own: &Status, remote: &Status) -> bool {
+        let tabs = own.observers.max(remote.observers).saturating_sub(self.host.spectators);
+        self.has_lost_seat && remote.cluster_size == 1 && tabs >= u32::from(seats::SEATS)
     }
 
     fn wait(&mut self, own: &StoreStatus) -> Decision {
@@ -331,18 +364,20 @@ impl Machine {
     pub(super) fn summary(&self) -> Summary {
         let Some(own) = &self.own else { return Summary::default() };
         // A guest must appear in the status first, so that the later of two always sees that the room can grow.
-        let has_arrived = self.remote.as_ref().is_some_and(|status| {
+        let stays_without_seat = self.remote.as_ref().is_some_and(|status| {
             let stands_by = own.has_copy && seats::standby(status, own.store).is_some();
             status.quorum
                 && self.given.is_none()
                 && !seats::can_grow(status)
+                && !self.expects_growth(&own.status, status)
                 && (stands_by || self.node == Node::None)
         });
+        let keeps_seat = seats::seat_of(&own.status, own.store).is_some() && !self.is_seat_in_doubt();
         Summary {
             store: Some(own.store),
             holds_seat: self.given.is_some() || self.is_observing(),
             has_copy: own.has_copy,
-            has_arrived,
+            has_arrived: keeps_seat || stays_without_seat,
             absent: self.absence.store(),
             current_at: self.current_at,
             gathered: own.gathered,

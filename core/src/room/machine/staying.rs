@@ -22,7 +22,7 @@ impl Machine {
         self.absence.record(status, self.host.now);
         let shrinks = self.policy.shrink
             && !self.host.is_offline
-            && self.absence.excess(self.policy.replace_after).is_some()
+            && self.absence.excess(self.policy.shrink_after).is_some()
             && seats::standbys(status).next().is_none()
             && seats::senior(status, &|_| true) == Some(own.store);
         let next = if shrinks { seats::shrunk(status, own.store) } else { seats::grown(status) };

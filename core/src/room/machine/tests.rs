@@ -32,7 +32,7 @@ fn store_status(own: u8, stores: u8) -> StoreStatus {
 }
 
 fn machine() -> Machine {
-    Machine::new(Policy { replace_after: Some(5_000), shrink: true, heartbeat: 500 })
+    Machine::new(Policy { replace_after: Some(500), shrink_after: Some(5_000), shrink: true, heartbeat: 500 })
 }
 
 /// Steps a leaving device once a second, from `start` on, until it does more than wait.

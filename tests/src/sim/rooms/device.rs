@@ -19,6 +19,9 @@ use paxoskv_core::{Cluster, Error, Settings, Statuses, Transport};
 use crate::sim::dice::Dice;
 use crate::sim::virtual_time::{SlowStorage, VirtualTimer};
 
+/// The number of each device that does not vote.
+pub(super) const SPECTATOR: usize = 0;
+
 /// What all devices share.
 pub(super) struct World {
     pub(super) clock: VirtualTimer,
@@ -44,6 +47,11 @@ impl World {
         self.clock.sleep_micros(time * 1_000).await;
     }
 
+    fn spectators(&self) -> u32 {
+        let prefix = format!("{SPECTATOR}/");
+        self.nodes.borrow().iter().filter(|(address, _)| address.starts_with(&prefix)).count() as u32
+    }
+
     pub(super) fn log(&self, event: std::fmt::Arguments<'_>) {
         self.log.borrow_mut().push(format!("{:>7} {event}", self.now()));
     }
@@ -56,7 +64,10 @@ pub(super) struct Device {
     store: RefCell<MemoryStorage>,
     /// While it sleeps, the tasks that wait to run.
     asleep: RefCell<Option<Vec<Waker>>>,
+    is_joining: Cell<bool>,
     is_leaving: Cell<bool>,
+    /// Whether `join` would resolve, as of the latest step.
+    has_arrived: Cell<bool>,
 }
 
 /// Dropping it stops the node abruptly.
@@ -83,6 +94,15 @@ pub(super) struct Tab {
 }
 
 impl Tab {
+    /// Waits as `join` does, but without a time limit.
+    pub(super) async fn arrive(&self) {
+        self.device.is_joining.set(true);
+        while !self.device.has_arrived.get() {
+            self.device.world.sleep(5).await;
+        }
+        self.device.is_joining.set(false);
+    }
+
     pub(super) async fn leave(self) {
         self.device.is_leaving.set(true);
         self.observer.cluster.leave().await;
@@ -100,8 +120,17 @@ impl Tab {
 
 impl Device {
     pub(super) fn new(world: &Rc<World>, number: usize, votes: bool) -> Rc<Self> {
-        let (store, asleep, is_leaving) = Default::default();
-        Rc::new(Self { number, votes, world: world.clone(), store, asleep, is_leaving })
+        let (store, asleep, is_joining, is_leaving, has_arrived) = Default::default();
+        Rc::new(Self {
+            number,
+            votes,
+            world: world.clone(),
+            store,
+            asleep,
+            is_joining,
+            is_leaving,
+            has_arrived,
+        })
     }
 
     pub(super) fn set_asleep(&self, is_asleep: bool) {
@@ -123,6 +152,7 @@ impl Device {
 
     pub(super) fn open(self: &Rc<Self>, creates: bool) -> Tab {
         self.is_leaving.set(false);
+        self.has_arrived.set(false);
         self.set_asleep(false);
         let observer = self.start(Action::Observe, false);
         let seating = Seating::new(self.world.policy, observer.cluster.clone());
@@ -166,12 +196,19 @@ impl Device {
             return;
         }
         loop {
-            let host = Host { now: world.now(), is_leaving: self.is_leaving.get(), ..Host::default() };
+            let host = Host {
+                now: world.now(),
+                is_joining: self.is_joining.get(),
+                is_leaving: self.is_leaving.get(),
+                spectators: world.spectators(),
+                ..Host::default()
+            };
             let action = match node.as_ref().and_then(|node| node.cluster.refused().now_or_never()) {
                 Some(refusal) => Err(refusal),
                 None => seating.step(host, node.as_ref().map(|node| &node.cluster)).await,
             };
             if let Ok(Action::Wait(time)) = action {
+                self.has_arrived.set(has_arrived(&seating, node.as_ref()));
                 let changed = async {
                     match &mut node {
                         Some(node) => drop(node.statuses.next().await),
@@ -198,6 +235,15 @@ impl Device {
             }
         }
     }
+}
+
+/// The counterpart of `web/js/webrtc/arrival.js`.
+fn has_arrived(seating: &Seating, node: Option<&Node>) -> bool {
+    let summary = seating.summary();
+    let status = node.and_then(|node| node.cluster.statuses().next().now_or_never()?);
+    let votes =
+        status.is_some_and(|status| status.seats.iter().any(|of| of.is_up() && of.store == summary.store));
+    summary.has_arrived && (votes || !summary.holds_seat)
 }
 
 /// The defaults of `paxoskv/webrtc`.

@@ -3,7 +3,8 @@
 //! Two devices without a vote increment a counter throughout, which must stay exact. A seed is of one of two kinds:
 //!
 //! * **Orderly.** Events come one at a time, and only such as the room promises to survive. After each, it must have
-//!   all the seats that it can have. A reload must not move a seat, and a departure must not pause writes for long.
+//!   all the seats that it can have. A departure must not pause writes for long, and a reload must not move a seat,
+//!   except to a standby that has the default `replaceAfter`.
 //! * **Chaotic.** Any event comes at any time. The room must work again once all devices have returned.
 
 mod device;
@@ -21,7 +22,7 @@ use paxoskv_core::{Cluster, Status};
 
 use super::dice::Dice;
 use super::virtual_time;
-use device::{Device, Tab, World};
+use device::{Device, SPECTATOR, Tab, World};
 
 const EVENTS: usize = 10;
 const MAX_PRESENT: usize = 6;
@@ -39,6 +40,13 @@ const MAX_REPAIR: Millis = 10_000;
 /// The longest `leave()` of the last device, when the others have left a few seconds apart.
 const MAX_LAST_LEAVE: Millis = 1_000;
 
+/// The same if another device may be reloading.
+const MAX_UNSURE_LEAVE: Millis = 6_500;
+
+/// The defaults of `paxoskv/webrtc`. Half of the seeds use the longer time for both, as `replaceAfter: 5000` does.
+const REPLACE_AFTER: Millis = 500;
+const SHRINK_AFTER: Millis = 5_000;
+
 /// The limit on everything else.
 const EVENTUALLY: Millis = 120_000;
 
@@ -53,6 +61,10 @@ enum Event {
     /// Two devices join, and leave while the room may be growing.
     Visit,
     Close,
+    /// Tabs close 2 s apart, for as long as a standby is left.
+    CloseInTurn,
+    /// A reload takes long enough to cost the seat. As soon as its `join` has resolved, another tab closes.
+    CloseAfterSlowReload,
     Kill,
     /// A device dies, and another calls `leave()` before anybody has noticed.
     KillAndLeave,
@@ -66,7 +78,9 @@ enum Event {
     SleepAndLeave,
 }
 
-const RACES: [Event; 7] = [
+const RACES: [Event; 9] = [
+    Event::CloseInTurn,
+    Event::CloseAfterSlowReload,
     Event::LeaveTogether,
     Event::LeaveInTurn,
     Event::Visit,
@@ -84,7 +98,9 @@ pub fn run(seed: u64) -> Result<u64, String> {
     let (mut dice, (nodes, log)) = (Dice::new(seed), Default::default());
     let mut time = virtual_time::World::with_delay(Duration::from_millis(dice.between(1, 25)));
     let (clock, network, spawner) = (time.timer.clone(), time.network.clone(), time.spawner());
-    let policy = Policy { replace_after: Some(5_000), shrink: seed & 1 == 1, heartbeat: 500 };
+    let replace_after = Some(if seed & 4 == 0 { REPLACE_AFTER } else { SHRINK_AFTER });
+    let policy =
+        Policy { replace_after, shrink_after: Some(SHRINK_AFTER), shrink: seed & 1 == 1, heartbeat: 500 };
     let world = Rc::new(World { clock, network, spawner, dice: RefCell::new(dice), policy, nodes, log });
     let play = time.begin(Room::new(&world).play(seed & 2 == 2));
     time.pass_until(Duration::from_millis(10 * EVENTUALLY), || play.is_done());
@@ -137,7 +153,7 @@ struct Room {
 impl Room {
     fn new(world: &Rc<World>) -> Self {
         let present = vec![Device::new(world, 1, true).open(true)];
-        let writers = [(); 2].map(|()| Device::new(world, 0, false).open(false));
+        let writers = [(); 2].map(|()| Device::new(world, SPECTATOR, false).open(false));
         let counter = Rc::<Counter>::default();
         let count =
             |tab: &Tab| counter.clone().count(world.clone(), tab.observer.cluster.clone()).boxed_local();
@@ -178,11 +194,15 @@ impl Room {
     /// All leave in turn. The last device must not wait for the others, and must have the room when it returns.
     async fn disband(self) -> Result<(), String> {
         let Self { world, mut present, writers, counting, .. } = self;
-        drop((counting, writers));
+        drop(counting);
+        let _spectators = (world.between(0, 1) == 0).then_some(writers);
         world.sleep(30_000).await; // Until closed tabs are no longer expected back.
         // A device that leaves while a shrink empties its store cannot announce it, and so may be reloading.
-        let (pause, limit) =
-            world.dice.borrow_mut().one_of([(0, 11_000), (500, 11_000), (3_000, MAX_LAST_LEAVE)]);
+        let (pause, limit) = world.dice.borrow_mut().one_of([
+            (0, MAX_UNSURE_LEAVE),
+            (500, MAX_UNSURE_LEAVE),
+            (3_000, MAX_LAST_LEAVE),
+        ]);
         loop {
             let tab = present.remove(world.between(1, present.len() as u64) as usize - 1);
             let (device, start) = (tab.device.clone(), world.now());
@@ -258,10 +278,30 @@ impl Room {
                 let reloading = self.start(event).await;
                 return self.reopen(reloading).await;
             }
+            Event::CloseInTurn => return self.close_in_turn().await,
+            Event::CloseAfterSlowReload => return self.close_after_slow_reload().await,
             Event::LeaveInTurn => vec![self.start(event).await, self.start(event).await],
             _ => vec![self.start(event).await],
         };
         self.away.extend(gone.into_iter().flatten());
+    }
+
+    async fn close_in_turn(&mut self) {
+        while self.present.len() > 2 {
+            let closed = self.start(Event::Close).await;
+            self.away.extend(closed);
+            self.world.sleep(2_000).await;
+        }
+    }
+
+    async fn close_after_slow_reload(&mut self) {
+        let Some(device) = self.start(Event::Reload).await else { return };
+        self.world.sleep(self.world.between(4_000, 9_000)).await;
+        let tab = device.open(false);
+        tab.arrive().await;
+        let closed = self.start(Event::Close).await;
+        self.away.extend(closed);
+        self.present.push(tab);
     }
 
     async fn reopen(&mut self, device: Option<Rc<Device>>) {
@@ -275,6 +315,8 @@ impl Room {
             Event::KillAndLeave | Event::LeaveInTurn | Event::LeaveDuringReload if self.present.len() < 2 => {
                 self.join()
             }
+            // Without a quorum, the device would never arrive.
+            Event::CloseAfterSlowReload => self.perform(Event::Close).await,
             Event::Leave | Event::LeaveTogether | Event::Visit | Event::Sleep => {
                 let started = self.start(event);
                 self.pending.push(spawn(&self.world, started));
@@ -289,7 +331,9 @@ impl Room {
     async fn check(&mut self, event: Event, before: &Status) -> Result<Status, String> {
         let (present, shrink) = (self.present.len(), self.world.policy.shrink);
         let fewest = if shrink { 1 } else { 2 };
+        let replaces_soon = present > 3 && self.world.policy.replace_after == Some(REPLACE_AFTER);
         let event = match event {
+            Event::CloseInTurn if !replaces_soon => Event::Join,
             Event::Join if present >= MAX_PRESENT => Event::Leave,
             Event::Leave | Event::ReloadAndLeave | Event::SleepAndLeave | Event::LeaveDuringReload
                 if present <= fewest =>
@@ -299,7 +343,7 @@ impl Room {
             Event::LeaveTogether | Event::KillAndLeave if present < if shrink { 3 } else { 5 } => Event::Join,
             Event::LeaveInTurn if present < fewest + 2 => Event::Join,
             Event::Visit if !shrink && present < 3 => Event::Join,
-            Event::Close | Event::Kill if present < 3 => Event::Join,
+            Event::Close | Event::CloseAfterSlowReload | Event::Kill if present < 3 => Event::Join,
             event => event,
         };
         self.counter.longest_write.set(0);
@@ -312,7 +356,9 @@ impl Room {
             {
                 Err(format!("writes paused for {pause} ms"))
             }
-            _ if event == Event::Reload && after.epoch != before.epoch => Err("a reload moved a seat".into()),
+            _ if event == Event::Reload && !replaces_soon && after.epoch != before.epoch => {
+                Err("a reload moved a seat".into())
+            }
             _ => Ok(after),
         }
     }

@@ -1,5 +1,8 @@
 //! Ordinary departures from a room with the default times. Each origin is a device, in Chromium and Firefox by turns.
 
+use std::thread::sleep;
+use std::time::Duration;
+
 use paxoskv_browsers::{Browser, Kind, Site, Tab};
 use serde_json::json;
 
@@ -21,7 +24,7 @@ fn in_room<const N: usize>(creator: &str, guests: &str, play: impl FnOnce([Tab; 
 }
 
 #[track_caller]
-fn count(tab: &Tab) -> u64 {
+pub(super) fn count(tab: &Tab) -> u64 {
     tab.run("return (await cluster.update('count', (count = 0) => count + 1)).value").as_u64().unwrap()
 }
 
@@ -43,6 +46,47 @@ fn three_of_five_go_on_without_the_first_two() {
             assert_eq!([&c, &d, &e].map(count), [6, 7, 8]);
         });
     }
+}
+
+#[test]
+fn four_of_six_go_on_after_two_tabs_close_two_seconds_apart() {
+    in_room("", "", |[a, b, c, d, e, f]| {
+        a.close();
+        sleep(Duration::from_secs(2));
+        b.close();
+        assert_eq!([&c, &d, &e, &f].map(count), [7, 8, 9, 10]);
+    });
+}
+
+#[test]
+fn the_creator_can_close_once_a_guest_is_back_from_a_slow_reload() {
+    in_room("shrink: true", "", |[creator, other, guest]| {
+        creator.up(3);
+        let ticket = guest.run("return cluster.ticket");
+        guest.reload();
+        creator.run("await until(cluster.statuses(), ({ clusterSize }) => clusterSize === 1)");
+        guest.run(&format!("window.cluster = await (await import('/pkg/webrtc.js')).join({ticket})"));
+        creator.close();
+        assert_eq!([&guest, &other].map(count), [4, 5]);
+    });
+}
+
+#[test]
+fn the_last_device_does_not_wait_for_a_tab_that_cannot_vote() {
+    in_room("shrink: true", "vote: false", |[host, _spectator]| {
+        let script = "const { prototype } = (await import('/pkg/webrtc/glue.js')).Seating;
+            const [{ step }, times] = [prototype, []];
+            let now = performance.now();
+            // The machine's clock advances by a second with each step, however slow the browser is.
+            prototype.step = function (host) {
+              if (host.isLeaving) times.push(now);
+              return step.call(this, { ...host, now: (now += 1000) });
+            };
+            await cluster.leave();
+            return times.at(-1) - times[0]";
+        let waited = host.run(script);
+        assert!(waited.as_f64().unwrap() < 3_500.0, "{waited}");
+    });
 }
 
 #[test]
