@@ -6,11 +6,11 @@ export * from "./types/cluster.js";
 export type { StorageContext, StorageHook, Store } from "./types/hooks.js";
 export { type InitInput, default, initSync } from "./types/init.js";
 
-/** A message bus for one room, used instead of a relay. It may lose, repeat and reorder messages. */
+/** A message bus for a room and its successors, used instead of a relay. It may lose, repeat and reorder messages. */
 export interface Signalling {
   /** Sends to the subscriber with the ID `to`, or to all. It may ignore `to` and always broadcast. */
   send(message: Uint8Array, to?: string): unknown;
-  /** Called for each node, of which a tab runs up to two. Returns a function that unsubscribes. */
+  /** A tab has up to three subscriptions for each open room. Returns a function that unsubscribes. */
   subscribe(receive: (message: Uint8Array | ArrayBuffer) => void, id: string): () => void;
 }
 
@@ -27,7 +27,10 @@ export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   iceServers?: any;
   /** With `"relay"`, data channels use only TURN, so peers do not learn this device's addresses. Default: `"all"`. */
   iceTransportPolicy?: "all" | "relay" | undefined;
-  /** How long a seat's device must be absent before this device takes the seat. Default: 5,000. `false`: never. */
+  /**
+   * How long a seat's device must be absent before this device takes the seat, or shrinks the room. `false`: never.
+   * Default: 500 to take the seat, and 5,000 to shrink.
+   */
   replaceAfter?: Milliseconds | false | undefined;
   /** With `false`, this device keeps its seat after `leave()`, as if its tab had closed. Not with `shrink`. */
   handOver?: boolean | undefined;
@@ -39,6 +42,8 @@ export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   suspendAfter?: Milliseconds | undefined;
   /** How long a link may be silent before its device counts as absent. Default: 4,000. */
   peerTimeout?: Milliseconds | undefined;
+  /** Your own {@link Room.memberId}, of up to 128 characters. Of two tabs with one ID, presence lists the later. */
+  memberId?: string | undefined;
   /** Replaces IndexedDB. A device has one store per room, so the hook's `seat` is always 1. */
   storage?: StorageHook | undefined;
 }
@@ -54,6 +59,21 @@ export interface HostOptions extends RoomOptions {
 export interface GuestOptions extends HostOptions {
   /** With `false`, this tab takes no seat, keeps no copy and does not open the device's store. */
   vote?: boolean | undefined;
+}
+
+export interface RecoverOptions extends HostOptions {
+  /**
+   * With `false`, old tickets do not lead to the new room, and the call neither joins a successor nor waits for other
+   * devices that recover. Default: `true`, unless `relay` or `signalling` differs from the old room's.
+   */
+  announce?: boolean | undefined;
+}
+
+/** A room that has replaced another by a recovery. */
+export interface Successor {
+  readonly ticket: string;
+  /** When it was started, in milliseconds since 1970 by that device's clock. It lacks later writes to other rooms. */
+  readonly recoveredAt: number;
 }
 
 /** Another tab that this one is linked to. Two observers are not linked. */
@@ -77,6 +97,8 @@ export interface Network {
 export interface Member<T = unknown> {
   /** Its own session: the address for `send`, and the `from` of its messages. It changes when that session ends. */
   readonly id: string;
+  /** Its {@link Room.memberId}. A list has each once. That of an earlier release's member changes on a reload. */
+  readonly memberId: string;
   readonly value: T;
   readonly isSelf: boolean;
 }
@@ -106,6 +128,11 @@ export interface Recovered {
   readonly merged: number;
   /** The number of connected devices that were left out because copying from them stalled. */
   readonly skipped: number;
+  /**
+   * Set if another call had started the room. The figures are then that call's, or `undefined` and 0 if nobody
+   * remembers them. This device's copy is included only if it was online at the time.
+   */
+  readonly followed?: boolean;
 }
 
 /** A cluster of devices. */
@@ -115,7 +142,22 @@ export interface Room extends Cluster {
   /** Whether this tab has its device's store, and so can hold a seat. Only one tab of a device does at a time. */
   readonly hasStore: boolean;
   readonly presence: Presence;
-  /** Set on the result of `recover`. */
+  /**
+   * This tab's ID. It survives a reload, `follow` and an announced `recover`, and a device's first tab gets it again
+   * after a restart of the browser. Outside a page it is random, unless it was given as an option.
+   */
+  readonly memberId: string;
+  /** The room that has replaced this one, as far as this device knows. It needs no quorum. */
+  readonly successor: Successor | undefined;
+  /** The `successor` once there is one, and then each that replaces it. It ends when this member leaves. */
+  successors(options?: CallOptions): Iteration<Successor>;
+  /**
+   * Joins the `successor`, by default with this room's options, and then leaves this room. It takes no data along. If
+   * it fails, as with `NoQuorum` when the successor's members have gone, this room stays open. Once this member has
+   * moved, it resolves to the same room again.
+   */
+  follow(options?: GuestOptions): Promise<Room>;
+  /** Set on the results of `recover` and `follow`. */
   readonly recovered?: Recovered;
   /**
    * Sends a message to every other member that is registered: by `presence.set`, or shortly after it first calls
@@ -135,9 +177,10 @@ export interface Room extends Cluster {
   leave(): Promise<void>;
   /**
    * Starts a new room, with a new ticket, from all reachable copies of a room that has no quorum, and leaves the old
-   * one. The options default to the old room's, except `signalling`.
+   * one. If another device is doing so or has done so, it joins that room instead. The options default to the old
+   * room's. While a call of `recover` or `follow` is pending, further calls of either share its result.
    */
-  recover(options?: HostOptions): Promise<Room>;
+  recover(options?: RecoverOptions): Promise<Room>;
   /** Rejects with `InvalidArgument`: a room chooses its own size. */
   resize(seats: number, options?: TimedOptions): Promise<never>;
 }

@@ -9,6 +9,7 @@ import { isSyncing, isUp, ownSeats } from "./seats.js";
  * @property {"warning" | "error"} [tone] An error comes with the offer of a new room.
  * @property {number} [seatToTake] An absent device's seat, which this observer can take.
  * @property {boolean} [canRecover] Whether to offer a new room from this device's copy.
+ * @property {boolean} [canFollow]
  */
 
 /** @typedef {import("../js/webrtc.js").Network} Network */
@@ -20,6 +21,13 @@ const TABS = "Tabs of one browser count as one device.";
 export const CONNECTING = { title: "Connecting …", text: "Looking for the room’s devices." };
 
 /** @type {Notice} */
+const MOVED = {
+  title: "This room has moved",
+  text: "Somebody has continued it in a new room. Changes made here do not reach that room.",
+  canFollow: true,
+};
+
+/** @type {Notice} */
 export const LEAVING = { title: "Leaving …", text: "Keep this page open while it hands over to another device." };
 
 /**
@@ -27,7 +35,8 @@ export const LEAVING = { title: "Leaving …", text: "Keep this page open while 
  * @param {import("../js/webrtc.js").Room} room
  * @returns {Notice}
  */
-export function roomNotice(status, { network, hasStore }) {
+export function roomNotice(status, { network, hasStore, successor }) {
+  if (successor) return MOVED;
   const { seats, quorum, clusterSize } = status;
   const [own] = ownSeats(status);
   if (isSyncing(status)) {
@@ -66,7 +75,7 @@ export function roomNotice(status, { network, hasStore }) {
  * @returns {Notice}
  */
 function noMajority({ seats, clusterSize }) {
-  const restart = "If they are gone for good, continue in a new room or start an empty one, and invite again.";
+  const restart = "If they are gone for good, continue in a new room, or start an empty one and invite again.";
   if (!seats.some(isUp)) {
     const text = "No device with a seat answers. Open the room on those devices, and keep their screens on.";
     return { tone: "error", title: "Nobody is here", text: `${text} ${restart}` };

@@ -34,7 +34,8 @@ export class RoomPanel {
     adaptPage();
     element("take-seat").addEventListener("click", () => this.#takeSeat());
     element("leave-room").addEventListener("click", () => this.#leave());
-    element("recover").addEventListener("click", () => this.#recover());
+    element("recover").addEventListener("click", () => this.#move("recover", "Continue in a new room"));
+    element("follow").addEventListener("click", () => this.#move("follow", "Go to the new room"));
     this.#notify(CONNECTING);
   }
 
@@ -63,6 +64,7 @@ export class RoomPanel {
     this.#room = room;
     signal.addEventListener("abort", () => (this.#room = undefined));
     each(room.networks(), signal, this.#redraw).catch((error) => showError("Read the connections", error));
+    each(room.successors(), signal, this.#redraw).catch((error) => showError("Look for a new room", error));
     return room;
   }
 
@@ -110,7 +112,7 @@ export class RoomPanel {
   }
 
   /** @param {import("./room_notices.js").Notice} notice */
-  #notify({ title, text, tone, seatToTake, canRecover }) {
+  #notify({ title, text, tone, seatToTake, canRecover, canFollow }) {
     this.#seatToTake = seatToTake;
     element("room-notice").dataset.tone = tone ?? "";
     setText($("room-title"), title);
@@ -118,6 +120,7 @@ export class RoomPanel {
     setText($("take-seat"), seatToTake ? `Take seat ${seatToTake}` : "");
     element("take-seat").hidden = !seatToTake;
     element("recover").hidden = !canRecover;
+    element("follow").hidden = !canFollow;
     element("new-room").hidden = tone !== "error";
     element("room-retry").hidden = true;
     element("room").role = null;
@@ -131,16 +134,18 @@ export class RoomPanel {
     location.assign(address.tabsLink());
   }
 
-  async #recover() {
+  /** @type {(method: "recover" | "follow", doing: string) => Promise<void>} */
+  async #move(method, doing) {
     if (!this.#room || this.isLeaving) return;
     this.isLeaving = true;
     try {
-      const { ticket, recovered } = await this.#room.recover();
+      const { ticket, recovered } = await this.#room[method]();
       history.replaceState({ recovery: recoveryNotice(recovered) }, "", address.invitationLink(ticket));
       location.reload();
     } catch (error) {
       this.isLeaving = false;
-      showError("Continue in a new room", error);
+      this.#redraw();
+      showError(doing, error);
       element("problems-panel").scrollIntoView({ block: "nearest" });
     }
   }

@@ -1,17 +1,21 @@
 // Reads the options of `createRoom` and `join`.
 
+import { isBroken } from "../common/encode.js";
 import { invalid, refused } from "../common/errors.js";
 import { read } from "../common/options.js";
 import { ICE_SERVERS, areIceServers } from "./ice.js";
-import { MAX_RELAY } from "./ticket.js";
+import { MAX_RELAY, SETTINGS } from "./ticket.js";
 
 const NAMES =
   "relay signalling iceServers replaceAfter storage persist sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
-  "maxValue quota iceTransportPolicy handOver throwOnLeave timeout signal";
+  "maxValue quota iceTransportPolicy handOver memberId throwOnLeave timeout signal";
 
 /** In milliseconds. They are longer than between servers, because wireless links stall. */
-const DEFAULTS = { replaceAfter: 5_000, peerTimeout: 4_000 };
+const DEFAULTS = { peerTimeout: 4_000 };
 const SESSION_GRACE = 5_000;
+
+/** In UTF-16 code units. */
+const MAX_MEMBER_ID = 128;
 
 /** The times for which `read` would replace `Infinity` with the default. */
 const FINITE = ["sessionGrace", "suspendAfter", "peerTimeout", "heartbeat"];
@@ -30,6 +34,11 @@ const KINDS = {
   shrink: FLAG,
   vote: FLAG,
   handOver: FLAG,
+  announce: FLAG,
+  memberId: kind(
+    `a well-formed string of 1 to ${MAX_MEMBER_ID} characters`,
+    (value) => isString(value) && !isBroken(value) && value.length > 0 && value.length <= MAX_MEMBER_ID,
+  ),
   relay: kind(
     "the address of a relay, such as wss://relay.example.com",
     (value) => isString(value) && /^wss?:\/\/[!-~]+$/.test(value) && value.length <= MAX_RELAY,
@@ -69,15 +78,35 @@ export function readOptions(method, given) {
   return { ...options, replaceAfter: options.replaceAfter === false ? Infinity : options.replaceAfter };
 }
 
-/** @type {(old: Record<string, any>, given: unknown) => Record<string, any>} The old room's are the defaults. */
+/** @type {(old: Record<string, any>, given: Record<string, any>) => Record<string, any>} */
+function inherit(old, given) {
+  const { relay, signalling } = given.relay || given.signalling ? given : old;
+  // A ticket's relay is among the old options even if `signalling` was used instead.
+  const way = { signalling, relay: signalling ? given.relay : relay };
+  return { ...old, signal: undefined, ...given, ...way, bucket: undefined };
+}
+
+/**
+ * The old room's options are the defaults.
+ *
+ * @type {(old: Record<string, any>, given: unknown) => { options: Record<string, any>, announce: boolean }}
+ */
 export function readRecovery(old, given) {
-  /** @type {Record<string, any>} */
-  const { relay, signalling, ...rest } = read("recover", given, `shrink ${NAMES}`, KINDS);
-  if (old.signalling && !relay && (signalling ?? old.signalling) === old.signalling) {
-    throw invalid("options.signalling: the new room needs a bus of its own");
+  const { announce, ...rest } = read("recover", given, `announce shrink ${NAMES}`, KINDS);
+  const options = readOptions("recover", { ...inherit(old, rest), vote: undefined });
+  const isSameWay = (options.signalling ?? options.relay) === (old.signalling ?? old.relay);
+  if (announce && !isSameWay) throw invalid("options.announce: needs the old room's relay or signalling");
+  if (announce === false && isSameWay && options.signalling) {
+    throw invalid("options.signalling: a new room that is not announced needs a bus of its own");
   }
-  const way = { signalling, relay: signalling ? relay : (relay ?? old.relay) };
-  return readOptions("recover", { ...old, signal: undefined, ...rest, ...way, bucket: undefined, vote: undefined });
+  return { options, announce: announce ?? isSameWay };
+}
+
+/** @type {(old: Record<string, any>, given: unknown) => Record<string, any>} The new ticket has its own settings. */
+export function readFollowing(old, given) {
+  const unset = Object.fromEntries([...SETTINGS, "shrink"].map((name) => [name, undefined]));
+  const own = read("follow", given, `vote shrink ${NAMES}`, KINDS);
+  return readOptions("join", inherit({ ...old, ...unset, relay: old.relay }, own));
 }
 
 /** @param {Record<string, any>} options A ticket states both times, so that a release may change the defaults. */

@@ -11,6 +11,7 @@ import { tabOf } from "../member/cluster.js";
 import { Handle } from "../member/handle.js";
 import { withQuorum } from "../member/quorum.js";
 import { untilLeave } from "../member/streams.js";
+import { Members } from "./members.js";
 import { BUCKET, Registration } from "./registration.js";
 
 /** @import { Cluster } from "../member/cluster.js" */
@@ -18,16 +19,13 @@ import { BUCKET, Registration } from "./registration.js";
 /** @import { Member } from "../webrtc.js" */
 /** @typedef {{ timeout: number, signal?: AbortSignal }} Limits */
 
-/** A session's ID: its member, and a number that increases with each session. */
-const SESSION = /^([\da-f]{32}\.\d{1,15})\.(\d{1,15})$/;
-
 /** The errors of a send that concern only its recipient. */
 const MISSED = ["LeaseEnded", "Timeout", "Overloaded"];
 
 /** @param {unknown} value Callers may change their value afterwards. */
 const copyOf = (value) => decode(encode(value));
 
-/** @param {Member} member */
+/** @param {{ value: unknown }} member */
 const hasValue = ({ value }) => value !== undefined;
 
 export class Presence extends Handle {
@@ -92,30 +90,20 @@ function registered(tab, limits) {
 /**
  * The list of the wanted members, now and after each change.
  *
- * @type {(tab: Tab, isWanted: (member: Member) => boolean, signal?: AbortSignal) => Iteration}
+ * @type {(tab: Tab, isWanted: (member: { value: unknown }) => boolean, signal?: AbortSignal) => Iteration}
  */
 function lists(tab, isWanted, signal) {
   // A resumed watch is up to date, and marks the end of its first listing with `false`.
   const states = tab.iterate((core) => core.watchPrefix(BUCKET, "", true), signal, tab.unlessCleared);
-  /** @type {Map<string, Member>} By member, because its new key can be reported before the end of its old one. */
-  const members = new Map();
+  const members = new Members(tab.id, isWanted);
   let isListed = false;
-  /** @type {(state: import("../webrtc.js").KeyState) => boolean} Returns whether the list has changed. */
-  const apply = ({ key: id, value, vacant }) => {
-    if (typeof id !== "string") return false;
-    const [, owner, number] = SESSION.exec(id) ?? [];
-    if (!owner || Number(number) < Number(members.get(owner)?.id.split(".")[2])) return false;
-    const member = { id, value, isSelf: id.startsWith(`${tab.id}.`) };
-    if (vacant || !isWanted(member)) return members.delete(owner);
-    members.set(owner, member);
-    return true;
-  };
   const take = async () => {
     for (;;) {
       const { done, value: state } = await states.next();
       if (done) return undefined;
-      const isNews = typeof state === "boolean" ? (isListed = !state) : apply(state) && isListed;
-      if (isNews) return [...members.values()].sort((one, other) => (one.id < other.id ? -1 : 1));
+      if (typeof state === "boolean") isListed = !state;
+      const hasChanged = typeof state === "boolean" || members.apply(state);
+      if (hasChanged && isListed) return members.list();
     }
   };
   return new Iteration(take, undefined, () => void states.return(undefined));

@@ -21,8 +21,10 @@ const ANSWERING = 3_000;
 /** How long the copying may make no progress, in milliseconds. */
 const STALLED = 20_000;
 
+export const needless = () => invalid("cannot recover a room that has a quorum: keep using it");
+
 /** @type {(tab: Tab, signal: AbortSignal) => Promise<boolean>} The status alone may not show a loss yet. */
-async function hasQuorum(tab, signal) {
+export async function hasQuorum(tab, signal) {
   const [done, unknown] = [new AbortController(), encode(crypto.randomUUID())];
   const over = anySignal(signal, done.signal);
   const lost = clock.sleep(ANSWERING, over).then(() => tab.changes.until(() => !tab.node.status.quorum, over));
@@ -60,8 +62,6 @@ async function gather(tab, seating, signal) {
 /** @type {(tab: Tab, name: string, storage: StorageHook | undefined, signal: AbortSignal) => Promise<Recovered>} */
 export async function restoreInto(tab, name, storage, signal) {
   const seating = /** @type {Seating} */ (/** @type {unknown} */ (tab.spare));
-  const needless = () => invalid("cannot recover a room that has a quorum: keep using it");
-  if (await hasQuorum(tab, signal)) throw needless();
   await tab.changes.until(() => seating.holdsSeat !== undefined, signal);
   const devices = await gather(tab, seating, signal);
   if (tab.node.status.quorum) throw needless();

@@ -10,6 +10,9 @@ import { tabOf } from "../member/cluster.js";
 
 export const BUCKET = "paxoskv.presence";
 
+/** Ends the name of a second key, which holds `[memberId, joinedAt]`. Earlier releases skip it. */
+export const TAG = "+";
+
 /** The first and the longest pause after a failed write, in milliseconds. */
 const [FIRST_PAUSE, LONGEST_PAUSE] = [50, 5000];
 const TRANSIENT = ["LeaseEnded", "Timeout", "NoQuorum", "Overloaded"];
@@ -31,6 +34,7 @@ class Write {
 export class Registration {
   #cluster;
   #leaving;
+  #tag;
   #changes = new Changes();
   #isRunning = false;
   /** @type {unknown} The last value that was stored. With `undefined`, the member only receives broadcasts. */
@@ -45,8 +49,10 @@ export class Registration {
   /**
    * @param {Cluster} cluster
    * @param {AbortSignal} leaving
+   * @param {string} [memberId]
    */
-  constructor(cluster, leaving) {
+  constructor(cluster, leaving, memberId) {
+    this.#tag = memberId && [memberId, Date.now()];
     this.#cluster = cluster;
     this.#leaving = leaving;
   }
@@ -91,6 +97,7 @@ export class Registration {
   async #store(value) {
     const session = await this.#cluster.session;
     this.#own = tabOf(this.#cluster).sessions.get(session.id);
+    if (this.#tag && this.#session !== session) await this.#storeTag(session);
     // Unlike a set, a swap whose outcome is unknown cannot overwrite a later value.
     await this.#cluster.update(session.id, () => value, { bucket: BUCKET, session });
     this.#value = value;
@@ -99,6 +106,14 @@ export class Registration {
     session.ended.then(() => {
       if (this.#session === session) this.#session = undefined;
       this.#changes.notify();
+    });
+  }
+
+  /** @param {{ id: string }} session */
+  async #storeTag(session) {
+    await this.#cluster.put(session.id + TAG, this.#tag, { bucket: BUCKET, session }).catch((error) => {
+      if (error?.code !== "TooLarge") throw error;
+      warn("presence cannot list this member's memberId: raise the room's maxKey and maxValue");
     });
   }
 

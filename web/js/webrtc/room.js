@@ -11,7 +11,7 @@ import { Presence, broadcast } from "./presence.js";
 import { Registration } from "./registration.js";
 
 const MOVED = "Those that left early may have passed their seats to those that stayed";
-const START_AGAIN = "If they are gone for good, call recover or start again with createRoom, and share the new ticket";
+const START_AGAIN = "If they are gone for good, call recover, or start again with createRoom and share the new ticket";
 
 /** @type {(network: import("../webrtc.js").Network) => string} What to do without a quorum. */
 export function adviceFor({ reason, peers }) {
@@ -25,28 +25,51 @@ export class Room extends Cluster {
   #transports;
   #registration;
   #presence;
-  #recover;
+  #memberId;
+  #succession;
+  #moves;
   /** @type {Promise<Room> | undefined} */
-  #recovery;
+  #moving;
+  /** @type {Room | undefined} */
+  #movedTo;
 
   /**
-   * @param {import("../member/tab.js").Tab} tab
-   * @param {string} ticket
-   * @param {import("./network.js").Transports} transports
-   * @param {(options: unknown) => Promise<Room>} recover
+   * @param {import("./stay.js").Stay} stay
+   * @param {Record<"recover" | "follow", (options: unknown) => Promise<Room>>} moves
    */
-  constructor(tab, ticket, transports, recover) {
+  constructor({ tab, ticket, transports, identity, succession, recovered }, moves) {
     super(tab);
     this.#tab = tab;
-    this.#ticket = ticket;
+    this.#ticket = ticket.text;
     this.#transports = transports;
-    this.#registration = new Registration(this, tab.leaving);
+    this.#registration = new Registration(this, tab.leaving, identity.id);
     this.#presence = new Presence(this, this.#registration);
-    this.#recover = recover;
+    this.#memberId = identity.id;
+    this.#succession = succession;
+    this.#moves = moves;
+    if (recovered) this.recovered = recovered;
   }
 
   get ticket() {
     return this.#ticket;
+  }
+
+  get memberId() {
+    return this.#memberId;
+  }
+
+  get successor() {
+    return this.#succession.successor?.view;
+  }
+
+  /** @param {unknown} options */
+  successors(options) {
+    const { changes, leaving } = this.#tab;
+    const current = () => {
+      const value = leaving.aborted ? undefined : this.successor;
+      return { value, version: value, isLast: leaving.aborted };
+    };
+    return follow(changes, current, read("successors", options, "signal").signal);
   }
 
   get presence() {
@@ -111,10 +134,22 @@ export class Room extends Cluster {
   }
 
   /** @param {unknown} options */
-  async recover(options) {
+  recover(options) {
+    return this.#move(() => this.#moves.recover(options));
+  }
+
+  /** @param {unknown} options */
+  async follow(options) {
+    return this.#movedTo ?? this.#move(() => this.#moves.follow(options));
+  }
+
+  /** @param {() => Promise<Room>} start */
+  #move(start) {
     // A second click must not start a second room.
-    this.#recovery ??= this.#recover(options).finally(() => (this.#recovery = undefined));
-    return this.#recovery.catch(this.#tab.fail);
+    this.#moving ??= start()
+      .then((next) => (this.#movedTo = next))
+      .finally(() => (this.#moving = undefined));
+    return this.#moving.catch(this.#tab.fail);
   }
 
   async resize() {

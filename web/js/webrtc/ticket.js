@@ -19,7 +19,7 @@ const MAX_TICKET = 4096;
 export const MAX_RELAY = 1024;
 
 /** The options of `createRoom` that a ticket carries, in their order. */
-const SETTINGS = ["relay", "sessionGrace", "suspendAfter", "maxKey", "maxValue"];
+export const SETTINGS = ["relay", "sessionGrace", "suspendAfter", "maxKey", "maxValue"];
 
 /** @typedef {{ text: string, name: string, secret: Uint8Array, settings: Record<string, any> }} Ticket */
 
@@ -42,9 +42,9 @@ async function ticketOf(secret, values) {
   return { text, name: `room-${id.map((byte) => byte.toString(16).padStart(2, "0")).join("")}`, secret, settings };
 }
 
-/** @param {Record<string, unknown>} options */
-export const newTicket = (options) =>
-  ticketOf(crypto.getRandomValues(new Uint8Array(SECRET)), [...SETTINGS, "shrink"].map((name) => options[name]));
+/** @type {(options: Record<string, unknown>, secret?: Uint8Array) => Promise<Ticket>} */
+export const newTicket = (options, secret = crypto.getRandomValues(new Uint8Array(SECRET))) =>
+  ticketOf(secret, [...SETTINGS, "shrink"].map((name) => options[name]));
 
 /** @param {string} text Never quoted, because it may contain a secret. */
 function diagnose(text) {

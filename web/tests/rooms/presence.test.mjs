@@ -28,7 +28,7 @@ describe("presence", { concurrency: true, timeout: 240_000 }, () => {
     await until(() => items.length);
     assert.equal(values(items[0]), "a,b,d");
     const own = (await d.room.presence.list()).filter(({ isSelf }) => isSelf);
-    assert.deepEqual(own, [{ id: (await d.room.session).id, value: "d", isSelf: true }]);
+    assert.deepEqual(own, [{ id: (await d.room.session).id, memberId: d.room.memberId, value: "d", isSelf: true }]);
     await Promise.all(Array.from({ length: 1000 }, (_, count) => a.room.presence.set(count)));
     await b.room.presence.set(undefined);
     assert.equal(await listed(d), "999,d");

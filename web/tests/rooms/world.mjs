@@ -40,12 +40,18 @@ export function world(test, shared = {}, deliver = setImmediate) {
     // A room that opens after the test has ended would keep the process alive.
     options.signal = test.signal;
     device.room = await (ticket ? join({ ticket, ...options, ...device.options }) : createRoom(options));
-    ticket = device.room.ticket;
+    ticket ??= device.room.ticket;
     rooms.push(device.room);
     return device;
   }
   /** Creates the room, and lets the other devices join at once. Returns all in the order of their seats. */
   const fill = async (count) =>
     seated([await open(), ...(await Promise.all(Array.from({ length: count - 1 }, () => open())))]);
-  return { open, fill };
+  /** Moves a device to a new room with `recover` or `follow`. */
+  async function move(device, method, options) {
+    device.room = await device.room[method]({ signal: test.signal, ...options });
+    rooms.push(device.room);
+    return device.room;
+  }
+  return { open, fill, move };
 }

@@ -133,7 +133,7 @@ fn an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority() {
     observer.shows("#room-title", "Invite two more devices");
     observer.shows("#recovery-notice", "continues from the data of");
     third.go(&link);
-    third.shows("#room-title", "No majority");
+    third.shows("#room-title", "This room has moved");
     // This changes only the fragment.
     third.go(&address(&observer));
     // A script fails if its page unloads, so wait at the other device first.
