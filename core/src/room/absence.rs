@@ -14,7 +14,7 @@ pub(super) struct Absence {
     reported: Option<(StoreId, Millis, Millis)>,
     /// The least absence that counts for that store.
     minimum: Millis,
-    /// The latest epoch in which all seats were seen up, or else the first that was seen.
+    /// The latest epoch in which all seats were seen up, or whose new store was, or else the first that was seen.
     complete_in: Option<Epoch>,
 }
 
@@ -25,7 +25,8 @@ impl Absence {
             (self.reported, self.complete_in) = (None, Some(status.epoch));
             return;
         };
-        let complete_in = *self.complete_in.get_or_insert(status.epoch.before());
+        let complete_in = self.complete_in.unwrap_or(status.epoch.before()).max(latest_arrival(status));
+        self.complete_in = Some(complete_in);
         self.minimum = match lost.since.map_or(0, |since| since.0.saturating_sub(complete_in.0)) {
             0 => 0,
             changes => RESTART << (changes - 1).min(MAX_DOUBLINGS.into()),
@@ -33,6 +34,11 @@ impl Absence {
         let first =
             self.reported.filter(|(store, ..)| lost.store == Some(*store)).map_or(now, |known| known.1);
         self.reported = lost.store.filter(|_| status.quorum).map(|store| (store, first, now));
+    }
+
+    /// Records this device's own links. A successor can come and go between two statuses of a seat.
+    pub(super) fn record_links(&mut self, status: &Status) {
+        self.complete_in = self.complete_in.map(|epoch| epoch.max(latest_arrival(status)));
     }
 
     /// Starts the count again, because this device was asleep or has a link to that store.
@@ -49,6 +55,11 @@ impl Absence {
         let (_, first, latest) = self.reported?;
         latest.saturating_sub(first).checked_sub(allowed?.max(self.minimum))
     }
+}
+
+/// The latest epoch that has seated a store which is up.
+fn latest_arrival(status: &Status) -> Epoch {
+    seats::roster(status).iter().filter(|of| of.is_up()).filter_map(|of| of.since).max().unwrap_or(Epoch(0))
 }
 
 #[cfg(test)]

@@ -268,6 +268,7 @@ impl Machine {
             self.linked_at = Some(self.host.now);
         }
         self.current_at = self.current_at.max(report.current_at);
+        self.absence.record_links(&report.status);
         self.company.record(&report, self.host.now);
         self.own = Some(report);
     }
