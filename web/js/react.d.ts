@@ -1,13 +1,21 @@
-import type { Cluster as Lite, TimedOptions } from "./lite.js";
-import type { Cluster, Held, JoinOptions, Key, QuorumOptions, State } from "./paxoskv.js";
-import type { Room, RoomOptions } from "./webrtc.js";
+import type { Client } from "./http.js";
+import type { Cluster as Lite, TimedOptions, join as joinLite } from "./lite.js";
+import type { Mailbox, Message } from "./messages.js";
+import type { Cluster, Found, Held, JoinOptions, Key, QuorumOptions, State } from "./paxoskv.js";
+import type { GuestOptions, Member, Room, RoomOptions } from "./webrtc.js";
 
 /** This tab's membership of a room, with the `join` of `"paxoskv/webrtc"`. The ticket takes the place of the name. */
 export function useCluster(
   join: (ticket: string, options?: RoomOptions) => Promise<Room>,
   ticket: string,
-  options?: RoomOptions,
+  options?: RoomOptions | GuestOptions,
 ): Room | undefined;
+/** An HTTP client with a pass. The node's address selects the cluster, so the name is empty. */
+export function useCluster(
+  join: (name: string, options?: JoinOptions) => Promise<Cluster>,
+  name: "",
+  options: { ticket: `pass1.${string}`; http?: string } & Pick<JoinOptions, "throwOnLeave">,
+): Client | undefined;
 /**
  * This tab's membership of the cluster of that name; `undefined` until it has joined. `join` is that of the build that the page
  * uses: `"paxoskv"`, `"paxoskv/lite"`, `"paxoskv/ws"` or `"paxoskv/libp2p"`.
@@ -19,17 +27,17 @@ export function useCluster(
 export function useCluster(
   join: (name: string, options?: JoinOptions) => Promise<Cluster>,
   name: string,
-  options?: JoinOptions,
+  options?: JoinOptions & { ticket?: string | undefined },
 ): Cluster | undefined;
 export function useCluster(
   join: (name: string, options?: TimedOptions) => Promise<Lite>,
   name: string,
-  options?: TimedOptions,
+  options?: Parameters<typeof joinLite>[1],
 ): Lite | undefined;
 
 /** The state of a key, now and as it changes; `undefined` until it is known. Keys are compared by their contents. */
 export function useKey<T = unknown>(
-  cluster: Pick<Cluster, "watch"> | undefined,
+  cluster: Pick<Cluster, "watch"> | Pick<Client, "watch"> | undefined,
   key: Key,
   options?: { bucket?: string | undefined } & Pick<QuorumOptions, "onQuorum">,
 ): State<T> | undefined;
@@ -52,3 +60,62 @@ export function useLeader<T = unknown>(
   value?: T,
   options?: { ttl?: number | undefined } & Pick<QuorumOptions, "onQuorum">,
 ): Leadership<T>;
+
+/** These functions of `"paxoskv/webrtc"`. The hooks do not import them, so that pages without rooms stay small. */
+export type Rooms = Pick<typeof import("./webrtc.js"), "createRoom" | "join">;
+
+/** With a ticket, the options go to `join`. Without one they go to `createRoom`, which needs a relay or signalling. */
+export interface UseRoomOptions extends GuestOptions {
+  /** The room to join, as a ticket or a whole link. If it is missing or empty, a room is created. */
+  ticket?: string | null | undefined;
+  /** Reads the ticket from the page's address, and writes it there as `?invited#TICKET`. Not with `ticket`. */
+  link?: boolean | undefined;
+  /** With `false`, the hook renders again when `room.successor` is set, and moves once you call `room.follow()`. */
+  follow?: boolean | undefined;
+}
+
+export interface RoomState {
+  /** The open room. After a recovery it is another object, whose `recovered` is set. */
+  readonly room: Room | undefined;
+  readonly status: "connecting" | "ready" | "noQuorum" | "recovering" | "left" | "failed";
+  /** Why the status is `"failed"`, or why the last attempt to recover or to follow a recovery has failed. */
+  readonly error: Error | undefined;
+  /** Calls `room.recover()`, which can lose writes. It never rejects: a failure sets `error`. */
+  readonly recover: () => Promise<void>;
+}
+
+/**
+ * Creates or joins a room, and follows each recovery of it. Components that name the same room share one membership,
+ * with the options of the first, and the last one to unmount leaves. It waits while `rooms` is `undefined`.
+ */
+export function useRoom(rooms: Rooms | undefined, options: UseRoomOptions): RoomState;
+/** Shows the state of a room that the application has opened, and follows each recovery. Unmounting does not leave. */
+export function useRoom(room: Room | undefined, options?: Pick<UseRoomOptions, "follow">): RoomState;
+
+/**
+ * The members of a room that have a presence value; `undefined` until they are known. With a `value`, this member is
+ * listed while the component is mounted. If several components give one, the latest counts.
+ */
+export function usePresence<T = unknown>(
+  room: Pick<Room, "presence"> | undefined,
+  value?: T,
+  options?: Pick<QuorumOptions, "onQuorum">,
+): readonly Member<T>[] | undefined;
+
+/** A key with its value. It can be the version in `swap`. */
+export interface Entry<T = unknown> extends Found<T> {
+  key: string;
+}
+
+/** The text keys that begin with `prefix`, sorted as by `Array.prototype.sort`; `undefined` until they are known. */
+export function usePrefix<T = unknown>(
+  cluster: Pick<Cluster, "watchPrefix"> | Pick<Client, "watchPrefix"> | undefined,
+  prefix: string,
+  options?: { bucket?: string | undefined } & Pick<QuorumOptions, "onQuorum">,
+): readonly Entry<T>[] | undefined;
+
+/** Calls the latest `listener` with each message while the component is mounted. Every component gets every message. */
+export function useMessages<T = unknown>(
+  mailbox: Mailbox | undefined,
+  listener: (message: Message<T>) => unknown,
+): void;

@@ -1,5 +1,7 @@
 // The option `onReset` of prefix watches.
 
+import { ignore } from "../common/errors.js";
+import { ON_LISTED } from "../common/listed.js";
 import { Iteration } from "./calls.js";
 
 /**
@@ -14,7 +16,10 @@ export function withReset(items, onReset) {
       const { value } = await items.next();
       if (typeof value !== "boolean") return value;
       if (value) onReset();
+      else states[ON_LISTED]();
     }
   };
-  return new Iteration(take, undefined, () => void items.return(undefined));
+  const end = () => void items.return(undefined);
+  const states = Object.assign(new Iteration(take, undefined, end), { [ON_LISTED]: ignore });
+  return states;
 }

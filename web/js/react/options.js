@@ -40,19 +40,19 @@ export function known(hook, options, names) {
   return options ?? {};
 }
 
-/** @typedef {{ join: unknown, options?: Record<string, unknown> }} Joining */
+/** @typedef {{ join?: unknown, options?: Record<string, any> }} Joining */
 
 /**
- * Warns about arguments of `useCluster` that differ from those of the shared membership. Values may be secrets, so only
+ * Warns about arguments of a hook that differ from those of the shared membership. Values may be secrets, so only
  * names are logged.
  *
  * @param {Joining} used
  * @param {Joining} given
  */
-export function warnIfDifferent(used, given) {
+export function warnIfDifferent(used, given, hook = "useCluster") {
   const compare = (/** @type {string} */ name, /** @type {unknown} */ one, /** @type {unknown} */ other) => {
     if (one === other || other === undefined || fingerprint(one) === fingerprint(other)) return;
-    warn(`useCluster ignores ${name}: a cluster of this name is already joined with a different one`);
+    warn(`${hook} ignores ${name}: a cluster of this name is already joined with a different one`);
   };
   compare("join", used.join, given.join);
   for (const [name, value] of Object.entries(given.options ?? {})) {

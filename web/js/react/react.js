@@ -48,7 +48,7 @@ export function useLeader(cluster, name, value = null, options) {
 
 // The state that `subscribe` last set for these dependencies. Effects run after rendering, so the state of the previous
 // ones is still there for one render, and is hidden.
-function useSubscription(cluster, subscribe, dependencies) {
+export function useSubscription(cluster, subscribe, dependencies) {
   const source = useMemo(() => subscribe, [cluster, ...dependencies]);
   const [last, setLast] = useState();
   useEffect(() => {
@@ -68,7 +68,7 @@ function useLatest(value) {
 }
 
 // A stable function that calls the latest listener. Anything but a function is returned for the cluster to check.
-function useListener(listener) {
+export function useListener(listener) {
   const latest = useLatest(listener);
   const [stable] = useState(() => (value) => latest.current?.(value));
   return typeof listener === "function" ? stable : listener;
@@ -112,6 +112,8 @@ class Membership {
         const cluster = await join(this.#name, options);
         if (isOver()) return cluster.leave();
         this.#set({ cluster });
+        // With a pass, `join` returns an HTTP client, which outlasts a visit to another page.
+        if (!cluster.closed) return;
         const reason = await cluster.closed;
         if (isOver()) return;
         if (reason.code !== "Closed") throw reason;
@@ -138,7 +140,7 @@ class Membership {
   }
 }
 
-async function leave(cluster) {
+export async function leave(cluster) {
   if (resignations.has(cluster)) {
     await Promise.race([resignations.get(cluster), aborted(AbortSignal.timeout(RESIGN_TIMEOUT))]);
   }
@@ -146,7 +148,7 @@ async function leave(cluster) {
 }
 
 // Passes each state on, until the function that it returns is called.
-function follow(states, setState) {
+export function follow(states, setState) {
   let isOver = false;
   (async () => {
     for await (const state of states) {
@@ -182,7 +184,7 @@ function aborted(signal) {
 }
 
 // React's error boundaries catch what is thrown while it renders. That this tab has left is no error.
-function show(error, setState) {
+export function show(error, setState) {
   if (error?.code !== "Closed") {
     setState(() => {
       throw error;

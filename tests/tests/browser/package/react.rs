@@ -27,7 +27,7 @@ fn one_tab_leads_and_all_see_it(kind: Kind) {
 }
 
 /// `render` renders a component that calls a hook. `settle` also returns the hook's results, up to the wanted one.
-const HOOKS: &str = "
+pub(super) const HOOKS: &str = "
     import { StrictMode, createElement } from 'react';
     import { flushSync } from 'react-dom';
     import { createRoot } from 'react-dom/client';
@@ -185,4 +185,76 @@ fn use_cluster_calls_inline_storage_and_links_once() {
          return [calls, warnings]",
     );
     assert_eq!(seen, json!([["links", "storage"], []]));
+}
+
+#[test]
+fn every_component_gets_every_message_and_a_second_loop_is_reported() {
+    with_hooks(|tab| {
+        let seen = tab.run(
+            "const [own, seen] = [await cluster.session, []];
+             const hook = (name) => () => {
+                 useMessages(cluster, ({ data }) => { throw new Error(data); });
+                 useMessages(cluster, ({ data }) => seen.push(name + data));
+                 useMessages(cluster, (message) => message.answer(seen.push(message.data)));
+             };
+             onerror = () => void (window.uncaught = true);
+             await cluster.send(own, 0);
+             render(hook('a'));
+             await cluster.call(own, 1);
+             render(hook('b'));
+             await cluster.call(own, 2);
+             unmount();
+             await cluster.send(await cluster.session, 3);
+             return [seen, (await cluster.messages().next()).value.data, uncaught, warnings]",
+        );
+        assert_eq!(seen, json!([["a0", 0, "a1", 1, "b2", 2], 3, true, []]));
+        let warned = tab.run(
+            "const reads = [cluster.messages().next(), cluster.messages().next()];
+             for (const data of [4, 5]) await cluster.send(await cluster.session, data);
+             await Promise.all(reads);
+             return warnings.map((text) => text.includes('paxoskv/messages'))",
+        );
+        assert_eq!(warned, json!([true]));
+    });
+}
+
+#[test]
+fn use_prefix_renders_whole_lists_in_order() {
+    let (tab, _site) = crate::package::bundlers::tab_with(&Browser::start(Kind::Chromium), HOOKS);
+    let counts = tab.run(
+        "window.cluster = await full.join('demo');
+         await Promise.all(Array.from({ length: 20 }, (_, n) => cluster.put(`many/${n}`, n)));
+         // As on a slow link, the keys arrive one by one.
+         const slow = { watchPrefix(...given) {
+             const states = cluster.watchPrefix(...given);
+             const next = states.next.bind(states);
+             return Object.assign(states, { next: () => new Promise((later) => setTimeout(later, 5)).then(next) });
+         } };
+         return settle(() => usePrefix(slow, 'many/')?.length, 20)",
+    );
+    assert_eq!(counts, json!([null, 20]));
+    let first = tab.run(
+        "const hook = () => usePrefix(cluster, 'p/', { bucket: 'b' })?.map(({ key, value }) => key + value).join();
+         const first = await settle(hook, '');
+         for (const key of ['p/b', 'p/aa', 'q']) await cluster.set(key, 1, { bucket: 'b' });
+         await settle(hook, 'p/aa1,p/b1');
+         await cluster.set('p/b', 2, { bucket: 'b' });
+         await cluster.erase('p/aa', { bucket: 'b' });
+         await settle(hook, 'p/b2');
+         const tabs = await lite.join('demo');
+         await settle(() => usePrefix(tabs, ''), 'Unsupported');
+         return first",
+    );
+    assert_eq!(first, json!([null, ""]));
+}
+
+#[test]
+fn use_cluster_keeps_the_client_of_a_pass() {
+    let (tab, _site) = crate::package::bundlers::tab_with(&Browser::start(Kind::Chromium), HOOKS);
+    let seen = tab.run(
+        "const hook = () => String(useCluster(full.join, '', { ticket: 'pass1.x', http: location.origin }));
+         await settle(hook, '[object Client]');
+         return settle(hook, '[object Client]')",
+    );
+    assert_eq!(seen, json!(["[object Client]"]));
 }
