@@ -100,10 +100,19 @@ fn succeed(command: &mut Command) {
 /// Bundles a module that imports the example's dependencies into `page.js`.
 #[track_caller]
 fn bundle_source(source: &str) -> TempDir {
+    bundle_with(source, "paxoskv/paxoskv_bg.wasm")
+}
+
+pub(super) const ROOMS_WASM: &str = "paxoskv/webrtc/paxoskv_bg.wasm";
+
+/// Like [`bundle_source`], with the WebAssembly of another entry. The module may use TypeScript and JSX.
+#[track_caller]
+pub(super) fn bundle_with(source: &str, wasm: &str) -> TempDir {
     let (made, modules) = (TempDir::new().unwrap(), example().join("../node_modules"));
-    std::fs::write(made.path().join("source.js"), source).unwrap();
-    std::fs::copy(modules.join("paxoskv/paxoskv_bg.wasm"), made.path().join("paxoskv_bg.wasm")).unwrap();
-    let arguments = ["source.js", "--bundle", "--format=esm", "--target=es2022", "--outfile=page.js"];
+    std::fs::write(made.path().join("source.tsx"), source).unwrap();
+    std::fs::copy(modules.join(wasm), made.path().join("paxoskv_bg.wasm")).unwrap();
+    let arguments =
+        ["source.tsx", "--jsx=automatic", "--bundle", "--format=esm", "--target=es2022", "--outfile=page.js"];
     succeed(tool("esbuild", made.path()).args(arguments).env("NODE_PATH", modules));
     made
 }
@@ -111,7 +120,11 @@ fn bundle_source(source: &str) -> TempDir {
 /// Opens a tab in which the exports of such a module are global variables.
 #[track_caller]
 pub(crate) fn tab_with(browser: &Browser, source: &str) -> (Tab, Site) {
-    let made = bundle_source(source);
+    tab_of(browser, bundle_source(source))
+}
+
+#[track_caller]
+pub(super) fn tab_of(browser: &Browser, made: TempDir) -> (Tab, Site) {
     std::fs::write(made.path().join("index.html"), "<!doctype html><title>Bundle</title>").unwrap();
     let site = Site::of(made);
     let tab = browser.open(&site.url());
