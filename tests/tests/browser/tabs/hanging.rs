@@ -333,11 +333,14 @@ fn a_dialog_in_one_of_two_tabs_stalls_puts_for_a_few_pings() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [one, two] = browser.tabs::<2>(&site);
     one.join("demo", json!({}));
-    one.run(HOLD);
     one.up(3);
     two.join("demo", json!({}));
     two.gets_a_seat();
     two.up(3);
+    // A second tab that had to ask twice has got two seats.
+    let own = "return (await cluster.status()).seats.filter(({ state }) => state === 'self').length";
+    let (one, two) = if two.run(own) == 1 { (one, two) } else { (two, one) };
+    one.run(HOLD);
     one.run(
         "(window.prompts = new BroadcastChannel('alert')).onmessage = () => alert(prompts.postMessage(0))",
     );
