@@ -10,7 +10,10 @@ export { type InitInput, default, initSync } from "./types/init.js";
 export interface Signalling {
   /** Sends to the subscriber with the ID `to`, or to all. It may ignore `to` and always broadcast. */
   send(message: Uint8Array, to?: string): unknown;
-  /** A tab has up to three subscriptions for each open room. Returns a function that unsubscribes. */
+  /**
+   * Called for each node, of which a tab runs up to two, and once more if it looks for successors or is in one.
+   * Returns a function that unsubscribes.
+   */
   subscribe(receive: (message: Uint8Array | ArrayBuffer) => void, id: string): () => void;
 }
 
@@ -63,8 +66,8 @@ export interface GuestOptions extends HostOptions {
 
 export interface RecoverOptions extends HostOptions {
   /**
-   * With `false`, old tickets do not lead to the new room, and the call neither joins a successor nor waits for other
-   * devices that recover. Default: `true`, unless `relay` or `signalling` differs from the old room's.
+   * Makes the new room this one's successor, to which all earlier tickets lead. If another device is starting a
+   * successor or has done so, the call joins that instead. It needs the old room's `relay` or `signalling`.
    */
   announce?: boolean | undefined;
 }
@@ -97,10 +100,13 @@ export interface Network {
 export interface Member<T = unknown> {
   /** Its own session: the address for `send`, and the `from` of its messages. It changes when that session ends. */
   readonly id: string;
-  /** Its {@link Room.memberId}. A list has each once. That of an earlier release's member changes on a reload. */
-  readonly memberId: string;
   readonly value: T;
   readonly isSelf: boolean;
+}
+
+export interface ListedMember<T = unknown> extends Member<T> {
+  /** Its {@link Room.memberId}. A list has each once. That of an earlier release's member changes on a reload. */
+  readonly memberId: string;
 }
 
 /** Who is in a room. It uses the bucket `"paxoskv.presence"`. */
@@ -112,9 +118,9 @@ export interface Presence {
    */
   set(value: unknown, options?: TimedOptions): Promise<void>;
   /** The members, in the same order on every device. It needs a quorum. */
-  list<T = unknown>(options?: TimedOptions): Promise<Member<T>[]>;
+  list<T = unknown>(options?: TimedOptions): Promise<ListedMember<T>[]>;
   /** The whole list, now and after each change. */
-  watch<T = unknown>(options?: QuorumOptions): Iteration<Member<T>[]>;
+  watch<T = unknown>(options?: QuorumOptions): Iteration<ListedMember<T>[]>;
 }
 
 /** The data from which `recover` has started a room. */
@@ -147,7 +153,7 @@ export interface Room extends Cluster {
    * after a restart of the browser. Outside a page it is random, unless it was given as an option.
    */
   readonly memberId: string;
-  /** The room that has replaced this one, as far as this device knows. It needs no quorum. */
+  /** The room that has replaced this one, as far as this tab knows. Call `successors` to look for it. */
   readonly successor: Successor | undefined;
   /** The `successor` once there is one, and then each that replaces it. It ends when this member leaves. */
   successors(options?: CallOptions): Iteration<Successor>;
@@ -177,8 +183,8 @@ export interface Room extends Cluster {
   leave(): Promise<void>;
   /**
    * Starts a new room, with a new ticket, from all reachable copies of a room that has no quorum, and leaves the old
-   * one. If another device is doing so or has done so, it joins that room instead. The options default to the old
-   * room's. While a call of `recover` or `follow` is pending, further calls of either share its result.
+   * one. The options default to the old room's, but without `announce` the new room needs its own `signalling`.
+   * While a call of `recover` or `follow` is pending, further calls of either share its result.
    */
   recover(options?: RecoverOptions): Promise<Room>;
   /** Rejects with `InvalidArgument`: a room chooses its own size. */

@@ -139,7 +139,7 @@ export class RoomPanel {
     if (!this.#room || this.isLeaving) return;
     this.isLeaving = true;
     try {
-      const { ticket, recovered } = await this.#room[method]();
+      const { ticket, recovered } = await this.#room[method](method === "recover" ? { announce: true } : {});
       history.replaceState({ recovery: recoveryNotice(recovered) }, "", address.invitationLink(ticket));
       location.reload();
     } catch (error) {

@@ -34,7 +34,7 @@ export const recoveredAt = ({ secret }) => new DataView(secret.buffer, secret.by
 
 /** @param {Ticket} ticket Returns the secret of a room that replaces this one. */
 export function nextSecret(ticket) {
-  if (depthOf(ticket) === MAX_DEPTH) throw invalid("this room was recovered too often: pass `announce: false`");
+  if (depthOf(ticket) === MAX_DEPTH) throw invalid("this room was recovered too often: omit `announce`");
   const secret = crypto.getRandomValues(new Uint8Array(ticket.secret.length));
   const view = new DataView(secret.buffer);
   secret.set(ticket.secret.subarray(0, MARK_AT));

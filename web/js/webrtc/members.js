@@ -2,7 +2,7 @@
 
 import { TAG } from "./registration.js";
 
-/** @import { KeyState, Member } from "../webrtc.js" */
+/** @import { KeyState, ListedMember } from "../webrtc.js" */
 /** @typedef {{ memberId: string, joinedAt: number }} Tag */
 
 /** A session's ID: its node, and a number that increases with each session. */
@@ -56,7 +56,7 @@ export class Members {
     return true;
   }
 
-  /** @returns {Member[]} Of the nodes with one `memberId`, only the latest to join. */
+  /** @returns {ListedMember[]} Of the nodes with one `memberId`, only the latest to join. */
   list() {
     /** @type {(one: { id: string }, other: { id: string }) => number} */
     const byId = (one, other) => (one.id < other.id ? -1 : 1);

@@ -45,6 +45,8 @@ async function move(old, doing, options, find) {
 
 /** @type {(old: Stay, options: Options) => Promise<Stay>} */
 async function enterSuccessor({ succession, identity }, options) {
+  await succession.start(options.signal);
+  options.signal.throwIfAborted();
   if (!succession.successor) throw invalid("no successor of this room is known: wait for one with successors()");
   const { ticket, recovered } = succession.successor;
   const next = await enter(ticket, options, { identity, recovered: { ...UNKNOWN, ...recovered, followed: true } });
@@ -85,6 +87,7 @@ async function recoverTogether(old, options) {
 /** @type {(old: Stay, options: Options) => Promise<Stay | undefined>} `undefined` if there is a successor. */
 async function createIfElected({ tab, ticket, identity, succession }, options) {
   const { signal, storage } = options;
+  await succession.start(signal);
   if (succession.successor) return undefined;
   succession.bid();
   try {

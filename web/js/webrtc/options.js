@@ -92,14 +92,14 @@ function inherit(old, given) {
  * @type {(old: Record<string, any>, given: unknown) => { options: Record<string, any>, announce: boolean }}
  */
 export function readRecovery(old, given) {
-  const { announce, ...rest } = read("recover", given, `announce shrink ${NAMES}`, KINDS);
+  const { announce = false, ...rest } = read("recover", given, `announce shrink ${NAMES}`, KINDS);
   const options = readOptions("recover", { ...inherit(old, rest), vote: undefined });
   const isSameWay = (options.signalling ?? options.relay) === (old.signalling ?? old.relay);
   if (announce && !isSameWay) throw invalid("options.announce: needs the old room's relay or signalling");
-  if (announce === false && isSameWay && options.signalling) {
-    throw invalid("options.signalling: a new room that is not announced needs a bus of its own");
+  if (!announce && isSameWay && options.signalling) {
+    throw invalid("options.signalling: the new room needs a bus of its own, unless you pass `announce: true`");
   }
-  return { options, announce: announce ?? isSameWay };
+  return { options, announce };
 }
 
 /** @type {(old: Record<string, any>, given: unknown) => Record<string, any>} The new ticket has its own settings. */

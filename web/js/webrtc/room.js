@@ -64,12 +64,13 @@ export class Room extends Cluster {
 
   /** @param {unknown} options */
   successors(options) {
-    const { changes, leaving } = this.#tab;
+    const [{ changes, leaving }, { signal }] = [this.#tab, read("successors", options, "signal")];
+    this.#succession.start();
     const current = () => {
       const value = leaving.aborted ? undefined : this.successor;
       return { value, version: value, isLast: leaving.aborted };
     };
-    return follow(changes, current, read("successors", options, "signal").signal);
+    return follow(changes, current, signal);
   }
 
   get presence() {

@@ -96,7 +96,7 @@ export function enter(ticket, given, { mayBootstrap = false, identity: inherited
       // Nobody has seen the ticket yet, and from here on nothing can bootstrap a cluster with it.
       room.mayBootstrap = false;
       const arrived = mayBootstrap || arrive(tab, timeout, options.signal);
-      const all = Promise.all([identified, arrived, succession.start(timeout)]);
+      const all = Promise.all([identified, arrived, depthOf(ticket) > 0 && succession.start(timeout)]);
       const [identity] = await unlessAborted(all, anySignal(options.signal, tab.leaving));
       return { ...room, tab, identity, succession };
     } catch (error) {

@@ -18,7 +18,7 @@ import { Notices } from "./notices.js";
 /** @import { Seating } from "./seating.js" */
 /** @import { Ticket } from "./ticket.js" */
 
-/** How long `join` waits to learn whether there is a successor, in milliseconds. */
+/** How long a call waits to learn whether there is a successor, in milliseconds. */
 const LOOKING = 2_000;
 
 /** The first character of a bid. A seat has the latest data, and a tab without the store cannot recover at all. */
@@ -31,6 +31,8 @@ export class Succession {
   #bid;
   /** @type {{ ticket: Ticket, recovered?: undefined }[]} */
   #bookmarks = [];
+  /** @type {Promise<unknown> | undefined} Set once the tab looks for a successor. */
+  #looked;
   #tab;
   #leaving;
   #room;
@@ -66,12 +68,16 @@ export class Succession {
     return this.#tab.node.status.quorum || this.#hasCopy || this.#neighbours.some(({ hasCopy }) => hasCopy);
   }
 
-  /** @param {AbortSignal} signal Ends only the wait for a first answer. */
+  /**
+   * Enters the lobby, unless it has done so. An application that has no use for successors is spared the connection.
+   *
+   * @param {AbortSignal} [signal] Ends only the wait for a first answer.
+   */
   async start(signal) {
-    const [tab, notices] = [this.#tab, this.#notices];
-    notices.run().catch(ignore);
-    const looked = Promise.all([tab.changes.until(() => notices.hasLooked, this.#leaving), this.#useBookmarks()]);
-    const wait = (/** @type {AbortSignal} */ late) => unlessAborted(looked, signal, late);
+    const [{ changes }, notices] = [this.#tab, this.#notices];
+    if (!this.#looked) notices.run().catch(ignore);
+    this.#looked ??= Promise.all([changes.until(() => notices.hasLooked, this.#leaving), this.#useBookmarks()]);
+    const wait = (/** @type {AbortSignal} */ late) => unlessAborted(this.#looked, signal, late);
     await clock.within(LOOKING, ignore, wait).catch(ignore);
   }
 
@@ -103,7 +109,8 @@ export class Succession {
       this.successor = { ticket, recovered, view };
     }
     this.#seating.offersCopy = !this.#tab.node.status.quorum && this.#neighbours.some(({ bid }) => bid);
-    this.#seating.offeredCopies = this.#neighbours.filter(({ hasCopy, hasQuorum }) => hasCopy && !hasQuorum).length;
+    const copies = this.#neighbours.filter(({ hasCopy, hasQuorum }) => hasCopy && !hasQuorum);
+    this.#seating.offeredCopies = this.#bid ? copies.length : 0;
     this.#tab.changed();
   }
 

@@ -119,7 +119,7 @@ describe("recover()", SUITE, () => {
     await guest.room.leave();
     const [{ room: old }, late] = await Promise.all([open(guest), open()]);
     await assert.rejects(late.room.recover(ownBus()), { code: "Refused", message: /no complete copy/ });
-    await assert.rejects(old.recover({ announce: false }), { message: /bus of its own/ });
+    await assert.rejects(old.recover(), { message: /bus of its own/ });
     const sameStore = (context) => guest.storage({ ...context, cluster: old.name });
     await assert.rejects(old.recover({ ...ownBus(), storage: sameStore }), { message: /needs an empty store/ });
 

@@ -23,7 +23,8 @@ async function stopped(t) {
     await until(async () => (await host.room.status()).seats.length === 1);
   }
   await leave(host);
-  return { open, move, host, guests: await Promise.all(guests.map(open)) };
+  for (const { room } of await Promise.all(guests.map(open))) room.successors();
+  return { open, move, host, guests };
 }
 
 function ordinaryRecoveries() {
@@ -102,7 +103,7 @@ function disturbedRecoveries() {
       vanishing.side = "apart";
       throw new Error("power cut");
     };
-    await assert.rejects(vanishing.room.recover({ storage }), /power cut/);
+    await assert.rejects(vanishing.room.recover({ storage, announce: true }), /power cut/);
     const { ticket } = await move(other, "recover");
     assert.equal(await successorOf(newcomer), ticket);
   });
@@ -111,6 +112,16 @@ function disturbedRecoveries() {
 describe("successors", SUITE, () => {
   ordinaryRecoveries();
   disturbedRecoveries();
+});
+
+test("a tab enters the lobby only once it looks for successors", async (t) => {
+  const { open, subscribers } = world(t);
+  const { room } = await open();
+  assert.equal(subscribers.size, 2);
+  room.successors();
+  await until(() => subscribers.size === 3);
+  await room.leave();
+  await until(() => subscribers.size === 0);
 });
 
 test("presence lists the later of two members with one ID", async (t) => {

@@ -47,11 +47,12 @@ export function world(test, shared = {}, deliver = setImmediate) {
   /** Creates the room, and lets the other devices join at once. Returns all in the order of their seats. */
   const fill = async (count) =>
     seated([await open(), ...(await Promise.all(Array.from({ length: count - 1 }, () => open())))]);
-  /** Moves a device to a new room with `recover` or `follow`. */
-  async function move(device, method, options) {
+  /** Moves a device to a new room with an announced `recover`, or with `follow`. */
+  async function move(device, method) {
+    const options = method === "recover" && { announce: true };
     device.room = await device.room[method]({ signal: test.signal, ...options });
     rooms.push(device.room);
     return device.room;
   }
-  return { open, fill, move };
+  return { open, fill, move, subscribers };
 }

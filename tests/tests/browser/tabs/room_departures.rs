@@ -23,6 +23,14 @@ fn in_room<const N: usize>(creator: &str, guests: &str, play: impl FnOnce([Tab; 
     play(tabs);
 }
 
+/// On a busy machine, `join` would stop waiting for its seat.
+fn lift_limits(tab: &Tab) {
+    tab.run(
+        "const { LIMITS } = await import('/pkg/webrtc/arrival.js');
+         LIMITS.withQuorum = LIMITS.withoutQuorum = 600_000",
+    );
+}
+
 #[track_caller]
 pub(super) fn count(tab: &Tab) -> u64 {
     tab.run("return (await cluster.update('count', (count = 0) => count + 1)).value").as_u64().unwrap()
@@ -64,6 +72,7 @@ fn the_creator_can_close_once_a_guest_is_back_from_a_slow_reload() {
         creator.up(3);
         let ticket = guest.run("return cluster.ticket");
         guest.reload();
+        lift_limits(&guest);
         creator.run("await until(cluster.statuses(), ({ clusterSize }) => clusterSize === 1)");
         guest.run(&format!("window.cluster = await (await import('/pkg/webrtc.js')).join({ticket})"));
         creator.close();

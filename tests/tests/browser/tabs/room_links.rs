@@ -60,7 +60,7 @@ fn a_member_keeps_its_id(kind: Kind) {
 }
 
 fn the_first_link_leads_to_the_latest_room(kind: Kind) {
-    const RECOVER: &str = "return (window.cluster = await cluster.recover()).ticket";
+    const RECOVER: &str = "return (window.cluster = await cluster.recover({ announce: true })).ticket";
     let (browser, sites, (_relay, address)) =
         (Browser::start(kind), [(); 3].map(|()| Site::new()), relay(&[]));
     let [host, anna, bert] = sites.each_ref().map(|site| browser.tab(site));
@@ -73,6 +73,9 @@ fn the_first_link_leads_to_the_latest_room(kind: Kind) {
     }
     host.reload();
     let ids = [&anna, &bert].map(|guest| join(guest, &link));
+    for guest in [&anna, &bert] {
+        guest.run("cluster.successors()");
+    }
     let [second, same] = [&anna, &bert].map(|guest| guest.start(RECOVER)).map(|call| call.end());
     assert_eq!(second, same);
     assert_eq!([&anna, &bert].map(|guest| guest.get("count")["value"].clone()), [2, 2]);
@@ -153,7 +156,7 @@ fn the_demo_page_offers_the_new_room() {
     join(&guest, &ticket);
     gets_a_copy(&guest);
     host.reload();
-    guest.run("window.cluster = await cluster.recover()");
+    guest.run("window.cluster = await cluster.recover({ announce: true })");
     host.go(&format!("{}/www/?room#{}", sites[0].origin(), ticket.as_str().unwrap()));
     host.shows("#room-title", "This room has moved");
     host.click("#follow");
