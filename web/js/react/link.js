@@ -21,6 +21,8 @@ export function writeLink(ticket) {
 /** @param {() => void} changed */
 export function watchLink(changed) {
   const over = new AbortController();
-  for (const event of ["hashchange", "popstate"]) globalThis.addEventListener?.(event, changed, { signal: over.signal });
+  for (const event of ["hashchange", "popstate"]) {
+    globalThis.addEventListener?.(event, changed, { signal: over.signal });
+  }
   return () => over.abort();
 }
