@@ -95,7 +95,7 @@ export function enter(ticket, given, { mayBootstrap = false, identity: inherited
       if (mayBootstrap) await new Cluster(tab).get(0, { signal: anySignal(...signals) });
       // Nobody has seen the ticket yet, and from here on nothing can bootstrap a cluster with it.
       room.mayBootstrap = false;
-      const arrived = mayBootstrap || arrive(tab, timeout, options.signal);
+      const arrived = mayBootstrap || arrive(tab, transports, timeout, options.signal);
       const all = Promise.all([identified, arrived, depthOf(ticket) > 0 && succession.start(timeout)]);
       const [identity] = await unlessAborted(all, anySignal(options.signal, tab.leaving));
       return { ...room, tab, identity, succession };

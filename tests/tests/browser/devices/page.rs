@@ -131,7 +131,7 @@ fn an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority() {
     assert!(is_visible(&observer, "#new-room"));
     observer.click("#recover");
     observer.shows("#room-title", "Invite two more devices");
-    observer.shows("#recovery-notice", "continues from the data of");
+    observer.shows("#recovery-notice", "This room continues from the data of");
     third.go(&link);
     third.shows("#room-title", "This room has moved");
     // This changes only the fragment.

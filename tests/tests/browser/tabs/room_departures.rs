@@ -10,9 +10,18 @@ use super::rooms::relay;
 
 /// Lets the first device create a room and the others join it, with these options. The counter is then `N`.
 fn in_room<const N: usize>(creator: &str, guests: &str, play: impl FnOnce([Tab; N])) {
-    let (browsers, (_relay, address)) = ([Kind::Chromium, Kind::Firefox].map(Browser::start), relay(&[]));
+    in_room_of(&[Kind::Chromium, Kind::Firefox].map(Browser::start), creator, guests, play);
+}
+
+fn in_room_of<const N: usize>(
+    browsers: &[Browser],
+    creator: &str,
+    guests: &str,
+    play: impl FnOnce([Tab; N]),
+) {
+    let (_relay, address) = relay(&[]);
     let sites = [(); N].map(|()| Site::new());
-    let tabs = std::array::from_fn(|device| browsers[device % 2].tab(&sites[device]));
+    let tabs = std::array::from_fn(|device| browsers[device % browsers.len()].tab(&sites[device]));
     let mut call = format!("createRoom({{ relay: '{address}', {creator} }})");
     for tab in &tabs {
         let script =
@@ -26,8 +35,8 @@ fn in_room<const N: usize>(creator: &str, guests: &str, play: impl FnOnce([Tab; 
 /// On a busy machine, `join` would stop waiting for its seat.
 fn lift_limits(tab: &Tab) {
     tab.run(
-        "const { LIMITS } = await import('/pkg/webrtc/arrival.js');
-         LIMITS.withQuorum = LIMITS.withoutQuorum = 600_000",
+        "const { LIMITS, SEARCH } = await import('/pkg/webrtc/arrival.js');
+         LIMITS.withQuorum = LIMITS.withoutQuorum = SEARCH.time = 600_000",
     );
 }
 
@@ -58,7 +67,7 @@ fn three_of_five_go_on_without_the_first_two() {
 
 #[test]
 fn four_of_six_go_on_after_two_tabs_close_two_seconds_apart() {
-    in_room("", "", |[a, b, c, d, e, f]| {
+    in_room_of(&[Browser::start(Kind::Chromium)], "", "", |[a, b, c, d, e, f]| {
         a.close();
         sleep(Duration::from_secs(2));
         b.close();

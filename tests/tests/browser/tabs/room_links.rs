@@ -161,5 +161,5 @@ fn the_demo_page_offers_the_new_room() {
     host.shows("#room-title", "This room has moved");
     host.click("#follow");
     guest.run("await until(cluster.presence.watch(), (members) => members.length === 1)");
-    host.shows("#recovery-notice", "continues from the data of");
+    host.shows("#recovery-notice", "This room continues from the data of");
 }
