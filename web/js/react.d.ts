@@ -2,7 +2,7 @@ import type { Client } from "./http.js";
 import type { Cluster as Lite, TimedOptions, join as joinLite } from "./lite.js";
 import type { Mailbox, Message } from "./messages.js";
 import type { Cluster, Found, Held, JoinOptions, Key, QuorumOptions, State } from "./paxoskv.js";
-import type { GuestOptions, Member, Room, RoomOptions } from "./webrtc.js";
+import type { GuestOptions, ListedMember, Room, RoomOptions } from "./webrtc.js";
 
 /** This tab's membership of a room, with the `join` of `"paxoskv/webrtc"`. The ticket takes the place of the name. */
 export function useCluster(
@@ -80,7 +80,7 @@ export interface RoomState {
   readonly status: "connecting" | "ready" | "noQuorum" | "recovering" | "left" | "failed";
   /** Why the status is `"failed"`, or why the last attempt to recover or to follow a recovery has failed. */
   readonly error: Error | undefined;
-  /** Calls `room.recover()`, which can lose writes. It never rejects: a failure sets `error`. */
+  /** Calls `room.recover({ announce: true })`, which can lose writes. It never rejects: a failure sets `error`. */
   readonly recover: () => Promise<void>;
 }
 
@@ -100,7 +100,7 @@ export function usePresence<T = unknown>(
   room: Pick<Room, "presence"> | undefined,
   value?: T,
   options?: Pick<QuorumOptions, "onQuorum">,
-): readonly Member<T>[] | undefined;
+): readonly ListedMember<T>[] | undefined;
 
 /** A key with its value. It can be the version in `swap`. */
 export interface Entry<T = unknown> extends Found<T> {

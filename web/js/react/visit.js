@@ -168,7 +168,7 @@ export class Visit {
 
   #recover = async () => {
     const { room } = this.#shown;
-    if (room) await this.#move(room, () => room.recover());
+    if (room) await this.#move(room, () => room.recover({ announce: true }));
   };
 
   /** @type {(room: Room, move: () => Promise<Room>) => Promise<Room | undefined>} */

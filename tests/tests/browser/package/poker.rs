@@ -62,7 +62,8 @@ impl Player {
             for (const end = Date.now() + 55_000; Date.now() < end; await new Promise((go) => setTimeout(go, 30))) {
                 if (String(read().sort()) === String(given.texts.sort())) return null;
             }
-            return [document.body.innerText, errors]";
+            const host = await cluster?.get('host', { timeout: 2000 }).catch(String);
+            return [cluster?.memberId, host, cluster?.recovered, errors, document.body.innerText]";
         let instead = self.tab.run_with(script, json!({ "selector": selector, "texts": texts }));
         assert_eq!(instead, json!(null), "{selector} was to show {texts:?}");
     }
@@ -156,6 +157,9 @@ fn one_link_leads_to_one_game_after_a_recovery(kind: Kind) {
     for player in [&anna, &second] {
         // On a slow machine, the second page has already followed the first.
         player.tab.run("document.querySelector('p button')?.click()");
+    }
+    for player in [&anna, &second] {
+        player.tab.shows("[role=status]", "This game was recovered");
     }
     anna.sees("main > ul li", &[EVERYBODY[0], NAMES[early]]);
     anna.vote(2, 1);

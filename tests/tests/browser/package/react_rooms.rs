@@ -111,7 +111,7 @@ fn a_given_room_is_followed_and_stays_open() {
              await until(() => state.status === 'noQuorum');
              window.asking = await webrtc.join(old.ticket, { vote: false });
              render(hook);
-             const next = await old.recover();
+             const next = await old.recover({ announce: true });
              await until(() => offered);
              await next.get('k');
              const waited = asked.room === asking && asked.status;
