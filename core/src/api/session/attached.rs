@@ -15,6 +15,9 @@ use crate::wire::{Op, Outcome};
 /// A session whose closing loses against this many renewals in a row is evidently in use, and stays open.
 const MAX_CLOSINGS: usize = 8;
 
+/// After this many, the claim ends ahead of its session. On slow links, the call could time out before the last try.
+const MAX_CLOSINGS_WHILE_HELD: usize = 2;
+
 /// Reads the entries of a session in listing order. It finds all that are in force from its start to its end.
 pub(crate) struct Attached<'a> {
     call: &'a Call,
@@ -68,6 +71,9 @@ pub(crate) async fn release_opener(call: &Call, session: SessionId) -> Result<()
         return call.end(session.lease()).await;
     }
     for tries in 0..session.opener_latch().map_or(usize::MAX, |_| MAX_CLOSINGS) {
+        if let Some(latch) = session.opener_latch().filter(|_| tries == MAX_CLOSINGS_WHILE_HELD) {
+            call.end(latch).await?;
+        }
         let Some(state) = renewal::read_for_swap(call, session, tries == 0).await? else { return Ok(()) };
         // A further claim renews the session after its intent. So either the scan finds it, or the swap loses.
         if state.version().revision > 0 && has_further_claims(call, session).await? {

@@ -95,3 +95,14 @@ fn a_shared_lock_costs_the_same_after_many_readers() {
     };
     assert_eq!(costs_after(2), costs_after(100));
 }
+
+#[test]
+fn renewals_do_not_keep_a_released_lock_held() {
+    let (mut world, [holder, renewer, next]) = regions();
+    let session = world.run(holder.lock("a").ttl(TTL)).unwrap().detach();
+    world.begin(async move { while renewer.renew_session(session).await.is_ok() {} });
+    world.pass(Duration::from_secs(1));
+    let release = world.run(holder.lock("a").timeout(16 * ROUND_TRIP).release_for(session, None));
+    assert_eq!(release.unwrap_err().code(), "Timeout", "the session is never idle for long enough to close");
+    assert!(world.run(next.lock("a").try_now()).unwrap().is_some());
+}
