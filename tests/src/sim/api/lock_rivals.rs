@@ -37,6 +37,11 @@ impl Run {
         };
         let theirs = client(&[Mode::Wait, Mode::Wait, Mode::WaitShared]);
         let own = client(&[Mode::Wait, Mode::WaitShared, Mode::Try, Mode::TryShared]);
+        // Readers do not wait for each other's holds, so their shares follow their distance from the quorum.
+        if theirs.1.mode.is_shared() && self.scenario.regions == Some(2) {
+            let region = self.pick(&near) % 2;
+            near.retain(|node| node % 2 == region);
+        }
         let shares: [Cell<u64>; 3] = Default::default();
         // A rival that is cancelled during its release would keep the lock for its TTL.
         let is_over = Cell::new(false);
