@@ -21,8 +21,8 @@ const PROBE: &str = "
     window.errors = [];
     onerror = onunhandledrejection = (event) => void errors.push(String(event.reason ?? event));";
 
-/// Waits until this device has stored the given member's vote on the last story. Without a seat, its copy is about a
-/// heartbeat behind its page.
+/// Waits until this device has stored the given member's vote on the last story. A page can show a decision just
+/// before its device has written it.
 const UNTIL_COPIED: &str = "
     const stories = await Array.fromAsync(cluster.keys('story/'), ({ key }) => key);
     const key = `vote/${stories.sort().at(-1)}/${given}`;
