@@ -7,6 +7,7 @@ pub mod certificate;
 pub mod checks;
 mod consumer;
 pub mod demo;
+pub mod etcd;
 mod files;
 pub mod fuzz;
 pub mod later;
