@@ -83,6 +83,10 @@ pub(crate) enum Part {
     Servers,
     /// Separate observers against a shared one
     Connections,
+    /// Listings of a prefix, beside etcd
+    Listings,
+    /// CPU and memory for 1,000 clients with a key and a watch, beside etcd
+    Connected,
     /// Memory per key, and HTTP against the native protocol
     Large,
     /// In one process, beside openraft and OmniPaxos

@@ -66,8 +66,8 @@ async fn run(cli: Cli) -> Result<()> {
         }
         Some(Command::Clients { clients, errand }) => {
             let (site, before) = (site()?, Usage::read()?);
-            let stages = parts::clients(&site, clients.unwrap_or(200_000), errand).await?;
-            publish_if(clients.is_none(), &ageing::clients(&stages), &before)
+            let (stages, remains) = parts::clients(&site, clients.unwrap_or(200_000), errand).await?;
+            publish_if(clients.is_none(), &ageing::clients(&stages, remains), &before)
         }
         Some(Command::Devices) => {
             let (program, rounds) = (cli.options.program.as_deref(), cli.options.rounds.into());
@@ -86,7 +86,16 @@ fn site(options: &Options) -> Result<Site> {
         ensure!(program.is_file(), "--program: {} is not a file", program.display());
         std::path::absolute(program)?
     } else {
-        cargo(&["build", "--profile", "measure", "--locked", "-p", "paxoskv"]).map_err(anyhow::Error::msg)?;
+        // No benchmark uses libp2p, which takes long to compile.
+        cargo(&[
+            "build",
+            "--profile=measure",
+            "--locked",
+            "--package=paxoskv",
+            "--no-default-features",
+            "--features=cli",
+        ])
+        .map_err(anyhow::Error::msg)?;
         target().join("measure/paxoskv")
     };
     Site::new(program, &target().join("bench"))

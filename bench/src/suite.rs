@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 use tokio::time::timeout;
-use xtask::tools::{ETCD, IP, NFT, REDIS, ZOOKEEPER};
+use xtask::tools::{IP, NFT, NODE, REDIS, ZOOKEEPER};
 
 use crate::args::{Options, Part};
 use crate::load::Work;
@@ -25,7 +25,9 @@ const TURN: Duration = Duration::from_secs(5);
 pub(crate) async fn run(site: &Site, options: &Options) -> Result<()> {
     let rounds = options.rounds_or(TURN);
     // Parts in a network namespace cannot install anything. A system that is still missing fails only its own rows.
-    if let Err(error) = xtask::setup::tools(&[ETCD, ZOOKEEPER, REDIS, IP, NFT]) {
+    let installed =
+        [xtask::setup::tools(&[ZOOKEEPER, REDIS, IP, NFT, NODE]), xtask::etcd::install().map(drop)];
+    for error in installed.into_iter().filter_map(Result::err) {
         eprintln!("warning: {error}");
     }
     let parts = if options.parts.is_empty() { Part::value_variants() } else { &options.parts };
@@ -83,7 +85,8 @@ fn time_limit(part: Part, rounds: Rounds, stored: u64) -> Duration {
         Part::Contention => (45, 120),
         Part::Regions => (8, 240),
         Part::Stall => (8, 90),
-        Part::Faults => (12_u32.div_ceil(rounds.count as u32), 360),
+        Part::Faults => (12, 360 * rounds.count as u64),
+        Part::Connected => (6, 180),
         Part::Large => (2, 30 + stored / 10_000),
         _ => (4, 60),
     };
@@ -100,10 +103,12 @@ pub(crate) async fn run_part(part: Part, directory: &Path, options: &Options) ->
     let mut record = match part {
         Part::Servers => published::servers(&compare(comparison::SERVERS).await),
         Part::Connections => published::connections(&compare(comparison::CONNECTIONS).await),
+        Part::Listings => published::listings(&compare(comparison::LISTINGS).await),
+        Part::Connected => published::connected(&parts::connected(site, rounds.count).await?),
         Part::Libraries => published::libraries(&compare(comparison::LIBRARIES).await),
         Part::Large => published::large(&parts::large(site, stored, rounds).await?),
         Part::Stall => published::stall(parts::stall(site, rounds).await),
-        Part::Faults => published::faults(&parts::faults(site, rounds.time).await?),
+        Part::Faults => published::faults(&parts::faults(site, rounds).await?),
         Part::Regions => published::regions(&parts::regions(site, rounds).await?),
         Part::Failover => {
             let names = [Name::Ws, Name::Etcd, Name::Zookeeper];
@@ -117,8 +122,7 @@ pub(crate) async fn run_part(part: Part, directory: &Path, options: &Options) ->
             mutable::sessions(&parts::sessions(site, 10_000, 4 * rounds.time).await?).record("sessions")
         }
     };
-    record.background_cpu = Usage::read()?.others_since(&before);
-    record.provenance = report::provenance(&flags(rounds, stored).join(" "))?;
+    record.conditions = Some(report::part_conditions(part, rounds, Usage::read()?.others_since(&before))?);
     record.blocks.values().for_each(|block| println!("\n{block}"));
     record.save(part)
 }

@@ -80,10 +80,21 @@ async fn put_many<'a, C: Client, F: Future<Output = Result<()>>>(
     try_join_all(fillers).await.map(drop).context("cannot create the keys")
 }
 
-/// The keys to get, which are created on first use.
+/// Creates `count` mutable keys under a new prefix, and returns it.
+async fn fill_prefix(client: &impl Client, keys: &Keys, count: usize) -> Result<String> {
+    const DIGITS: usize = 4;
+    let (prefix, value) = (format!("{}/", &name(keys.fresh())[DIGITS + 1..]), "v".repeat(VALUE));
+    let names: Vec<String> = (0..count).map(|n| format!("{prefix}{n:0DIGITS$}")).collect();
+    let puts: Vec<_> = names.iter().map(|key| client.put_mutable(key, &value)).collect();
+    try_join_all(puts).await.context("cannot create the keys")?;
+    Ok(prefix)
+}
+
+/// The prefix to list, or the keys to get, which are created on first use.
 async fn pool<C: Client>(clients: &[C], keys: &Arc<Keys>, op: Op) -> Result<Arc<[String]>> {
     let cell: &OnceCell<_> = match op {
         Op::Put | Op::Swap => return Ok([].into()),
+        Op::List(count) => return Ok([fill_prefix(&clients[0], keys, count).await?].into()),
         Op::GetLearned => &keys.learned,
         Op::GetMutable => &keys.mutable,
     };
@@ -172,7 +183,7 @@ impl<C: Client> Caller<C> {
         match self.op {
             Op::Put => name(self.keys.fresh()).into(),
             Op::Swap => self.own_key.as_str().into(),
-            Op::GetLearned | Op::GetMutable => {
+            Op::GetLearned | Op::GetMutable | Op::List(_) => {
                 self.pool.get(fastrand::usize(..self.pool.len())).map_or("", String::as_str).into()
             }
         }
@@ -182,6 +193,11 @@ impl<C: Client> Caller<C> {
         match self.op {
             Op::Put => self.client.put(key, &self.value).await,
             Op::Swap => self.client.swap(key, *version, &self.value).await.map(|new| *version = new),
+            Op::List(count) => {
+                let listed = self.client.list(key).await?;
+                anyhow::ensure!(listed == count, "a listing has {listed} of {count} keys");
+                Ok(())
+            }
             _ if self.client.get(key).await? => Ok(()),
             _ => anyhow::bail!("the key {key} was put, and has no value"),
         }

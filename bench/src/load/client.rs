@@ -1,8 +1,13 @@
 //! The interface to a benchmarked system.
 
 use std::future::Future;
+use std::time::Duration;
 
 use anyhow::{Result, bail};
+
+/// The TTL of the session behind a leased key, and how often it is renewed in that time.
+pub(crate) const TTL: Duration = Duration::from_secs(10);
+pub(crate) const RENEWALS_PER_TTL: u32 = 3;
 
 /// The version of a mutable key. A system without generations uses generation 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -19,8 +24,12 @@ pub(crate) trait Client: Clone + Send + Sync + 'static {
     /// Whether a key has a value, as of now.
     fn get(&self, key: &str) -> impl Future<Output = Result<bool>> + Send;
 
+    /// Fetches the current keys and values under a prefix, and returns their number.
+    fn list(&self, _prefix: &str) -> impl Future<Output = Result<usize>> + Send {
+        async { bail!("listings are not measured for this system") }
+    }
+
     /// Like `put`, but the key is vacant once this client is gone.
-    #[cfg(feature = "others")]
     fn put_leased(&self, _key: &str, _value: &str) -> impl Future<Output = Result<()>> + Send {
         async { bail!("this system has no leases") }
     }

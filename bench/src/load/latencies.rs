@@ -15,10 +15,6 @@ impl FromIterator<Duration> for Latencies {
 }
 
 impl Latencies {
-    pub(crate) fn count(&self) -> usize {
-        self.0.len()
-    }
-
     pub(crate) fn mean(&self) -> f64 {
         self.0.iter().sum::<f64>() / self.0.len() as f64
     }

@@ -11,7 +11,7 @@ mod timeline;
 mod workload;
 
 pub(crate) use callers::{fill, measure};
-pub(crate) use client::{Client, Version};
+pub(crate) use client::{Client, RENEWALS_PER_TTL, TTL, Version};
 pub(crate) use contend::{Contended, Work, contend, new_key};
 pub(crate) use coordinator::{Coordinator, Values};
 pub(crate) use figures::{Cpu, Figures, Tally};

@@ -14,10 +14,15 @@ pub(crate) enum Op {
     GetMutable,
     /// Swaps a key that no other client uses.
     Swap,
+    /// Lists a prefix that has this many mutable keys.
+    List(usize),
 }
 
 impl Op {
-    pub(crate) const ALL: &[Self] = &[Self::Put, Self::GetLearned, Self::GetMutable, Self::Swap];
+    pub(crate) const SHORT_LIST: Self = Self::List(10);
+    pub(crate) const LONG_LIST: Self = Self::List(1000);
+    pub(crate) const ALL: &[Self] =
+        &[Self::Put, Self::GetLearned, Self::GetMutable, Self::Swap, Self::SHORT_LIST, Self::LONG_LIST];
 }
 
 impl fmt::Display for Op {
@@ -27,6 +32,7 @@ impl fmt::Display for Op {
             Self::Swap => "swap",
             Self::GetLearned => "get",
             Self::GetMutable => "get of mutable keys",
+            Self::List(keys) => return write!(f, "listing of {keys} keys"),
         })
     }
 }

@@ -7,14 +7,16 @@ use clap::ValueEnum;
 use futures::{StreamExt, TryStreamExt, stream};
 use tokio::time::{interval, sleep};
 
-use crate::load::name;
+use crate::load::{TTL, name};
 use crate::servers::{Site, disk_use};
 use crate::systems::paxoskv::Cluster;
 
 const OPTIONS: &[&str] = &["--keep-names-for=2s"];
 const KEYS: u64 = 1000;
 const AT_ONCE: usize = 32;
-const TTL: Duration = Duration::from_secs(10);
+
+/// The idle time at the end. It outlasts the TTL, and the minute for which seats remember a node.
+const REST: Duration = Duration::from_secs(80);
 
 /// Seat 3 is down for the middle half of these.
 const STAGES: u64 = 8;
@@ -44,8 +46,16 @@ pub(crate) struct Stage {
     pub(crate) disk: u64,
 }
 
+/// The most that any seat still has once the cluster has been idle.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Remains {
+    pub(crate) records: u64,
+    /// In bytes.
+    pub(crate) quota_use: u64,
+}
+
 /// Runs at least `count` clients.
-pub(crate) async fn clients(site: &Site, count: u64, errand: Errand) -> Result<Vec<Stage>> {
+pub(crate) async fn clients(site: &Site, count: u64, errand: Errand) -> Result<(Vec<Stage>, Remains)> {
     let cluster = Cluster::new(site, "clients", 3)?.with(OPTIONS);
     let mut seats = cluster.start_all()?;
     cluster.observer().await?.cluster().leave().await;
@@ -82,7 +92,13 @@ pub(crate) async fn clients(site: &Site, count: u64, errand: Errand) -> Result<V
         eprintln!("{stage:?}");
         stages.push(stage);
     }
-    Ok(stages)
+    sleep(REST).await;
+    let mut remains = Remains::default();
+    for seat in 1..=seats.len() {
+        remains.records = remains.records.max(cluster.records(seat).await?);
+        remains.quota_use = remains.quota_use.max(cluster.quota_use(seat).await?);
+    }
+    Ok((stages, remains))
 }
 
 /// Joins as a new node, does its errand and leaves. Each key sees every kind of change in turn.

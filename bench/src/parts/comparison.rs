@@ -19,6 +19,8 @@ pub(crate) const SEPARATE_PUTS: Workload = Workload::new(Op::Put, 2 * SEPARATE_C
 pub(crate) const SWAPS: Workload = Workload::new(Op::Swap, 128);
 pub(crate) const GETS: Workload = Workload::new(Op::GetMutable, 128);
 pub(crate) const CACHED_GETS: Workload = Workload::new(Op::GetLearned, 128);
+pub(crate) const SHORT_LISTS: Workload = Workload::new(Op::SHORT_LIST, 16);
+pub(crate) const LONG_LISTS: Workload = Workload::new(Op::LONG_LIST, 16);
 
 pub(crate) const SERVERS: &[Group] = &[
     (ONE_PUT, &[Ws, EtcdLeader, ZookeeperLeader, Redis, Append]),
@@ -27,6 +29,7 @@ pub(crate) const SERVERS: &[Group] = &[
     (GETS, &[Ws, EtcdLeader, ZookeeperLeader, Redis]),
     (CACHED_GETS, &[Ws]),
 ];
+pub(crate) const LISTINGS: &[Group] = &[(SHORT_LISTS, &[Ws, EtcdLeader]), (LONG_LISTS, &[Ws, EtcdLeader])];
 pub(crate) const CONNECTIONS: &[Group] = &[(SEPARATE_PUTS, &[Ws, Separate])];
 pub(crate) const LIBRARIES: &[Group] = &[(PUTS, &[Memory, Openraft, Omnipaxos])];
 

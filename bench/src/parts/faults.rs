@@ -7,6 +7,7 @@ use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
 use tokio::time::timeout;
 
+use super::rounds::Rounds;
 use super::rows::Rows;
 use crate::load::{Client, Keys, Op, Timeline, Trial};
 use crate::servers::Direction::{self, Incoming, Outgoing};
@@ -38,16 +39,16 @@ const FAULTS: [(&str, Fault); 5] = [
     ("200 ms per sync", Fault::SlowDisk),
 ];
 
-/// Measures each fault once, on a new cluster.
-pub(crate) async fn faults(site: &Site, time: Duration) -> Result<Rows<Vec<Timeline>>> {
-    let network = Network::claim()?;
+/// Measures each fault once a round, on a new cluster.
+pub(crate) async fn faults(site: &Site, rounds: Rounds) -> Result<Rows<Vec<Timeline>>> {
+    let (network, time) = (Network::claim()?, rounds.time);
     let mut scenarios = vec![("3 healthy seats".to_owned(), 3, Fault::None)];
     for seats in [3, 5] {
         scenarios
             .extend(FAULTS.map(|(name, fault)| (format!("{} of {seats}: {name}", seats / 2), seats, fault)));
     }
     let mut rows = Rows::default();
-    for (n, (title, seats, fault)) in scenarios.into_iter().enumerate() {
+    for (n, (title, seats, fault)) in std::iter::repeat_n(scenarios, rounds.count).flatten().enumerate() {
         eprintln!("{title}");
         site.wait_for_disk().await?;
         let directory = format!("fault-{n}");

@@ -2,6 +2,7 @@
 
 mod clients;
 pub(crate) mod comparison;
+mod connected;
 mod contention;
 mod devices;
 mod failover;
@@ -17,7 +18,8 @@ mod sessions;
 mod soak;
 mod stall;
 
-pub(crate) use clients::{Errand, Stage, clients};
+pub(crate) use clients::{Errand, Remains, Stage, clients};
+pub(crate) use connected::{Upkeep, connected};
 pub(crate) use contention::{CONTENDERS, Contender, Contention, Turns, contention};
 pub(crate) use devices::{Timing, devices};
 #[cfg(feature = "others")]

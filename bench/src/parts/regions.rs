@@ -7,11 +7,13 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use futures::future::{LocalBoxFuture, join_all, try_join_all};
 use tokio::time::sleep;
+use xtask::run::root;
+use xtask::tools::NODE;
 
 use super::rounds::Rounds;
 use super::rows::Rows;
 use crate::load::{Client, Coordinator, Latencies, Version, new_key};
-use crate::servers::{MARKED, Network, Process, Site};
+use crate::servers::{MARKED, Network, Process, Site, tied};
 #[cfg(feature = "others")]
 use crate::systems::others::{Ensemble, Etcd, Layout, LeaderBased, Zookeeper};
 use crate::systems::paxoskv::{Cluster, Http, Node};
@@ -62,7 +64,11 @@ pub(crate) async fn regions(site: &Site, rounds: Rounds) -> Result<Regions> {
         rows.ok("ZooKeeper", three.add_members::<Zookeeper>(&[0, 1], rounds).await),
     );
     for region in 1..=3 {
-        rows.ok("PaxosKV", three.add_seats("PaxosKV", 3, &[region], ROUND_TRIP).await);
+        if let Some(cluster) = rows.ok("PaxosKV", three.add_seats("PaxosKV", 3, &[region], ROUND_TRIP).await)
+        {
+            let client = sample_in_javascript(cluster.address(region).to_owned(), time);
+            three.clients.push(("PaxosKV, `paxoskv/http`".to_owned(), Box::pin(client)));
+        }
     }
     let three = three.measure(rows, ROUND_TRIP).await;
 
@@ -99,7 +105,7 @@ impl Group<'_> {
         seats: usize,
         local: &[usize],
         round_trip: Duration,
-    ) -> Result<()> {
+    ) -> Result<Cluster> {
         let cluster = Cluster::new(self.site, &new_key(), seats)?;
         for seat in 1..=seats {
             let delay = if local.contains(&seat) { Network::delay_marked } else { Network::delay };
@@ -114,7 +120,7 @@ impl Group<'_> {
         self.add(title, "observer", observer.clone());
         self.add(title, "HTTP", Http::new(cluster.address(local[0])));
         self.nodes.extend([seat, observer]);
-        Ok(())
+        Ok(cluster)
     }
 
     /// Places a client beside each of these servers, of which 0 is the leader.
@@ -178,6 +184,25 @@ async fn sample(client: impl Client + Coordinator, time: Duration) -> Result<Sam
         }
     }
     Ok(times.map(Latencies::from_iter))
+}
+
+/// Like [`sample`], with the JavaScript client in a Node.js process.
+async fn sample_in_javascript(address: String, time: Duration) -> Result<Sample> {
+    let plan = serde_json::json!({
+        "address": format!("http://{address}"),
+        "keys": KEYS,
+        "time": time.as_millis(),
+        "maxPause": MAX_PAUSE,
+    });
+    let script = format!(
+        "import {{ sample }} from './regions.mjs'; console.log(JSON.stringify(await sample({plan})))"
+    );
+    let mut node = tokio::process::Command::from(tied(NODE.need().map_err(anyhow::Error::msg)?));
+    node.args(["--input-type=module", "--eval", &script]).current_dir(root().join("bench/js"));
+    let output = node.kill_on_drop(true).output().await?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
+    let milliseconds: [Vec<f64>; CALLS.len()] = serde_json::from_slice(&output.stdout)?;
+    Ok(milliseconds.map(|times| times.iter().map(|time| Duration::from_secs_f64(time / 1e3)).collect()))
 }
 
 fn checked(sample: Sample, floor: Duration) -> Result<Sample> {

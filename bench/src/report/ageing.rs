@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::markdown::{Table, count, number};
+use super::markdown::{Table, count, mebibytes, number};
 use super::section::Section;
-use crate::parts::{Impact, Stage};
+use crate::parts::{Impact, Remains, Stage};
 
 pub(super) const MAINTENANCE: &str = "Maintenance of a large store";
 pub(super) const CLIENTS: &str = "Short-lived clients";
@@ -16,7 +16,7 @@ const MAX_PEAK: f64 = 1.5;
 const MAX_GROWTH: f64 = 1.1;
 
 fn mib(bytes: u64) -> String {
-    number(bytes as f64 / f64::from(1 << 20))
+    number(mebibytes(bytes))
 }
 
 pub(crate) fn maintenance(impacts: &[Impact]) -> Section {
@@ -54,7 +54,7 @@ pub(crate) fn maintenance(impacts: &[Impact]) -> Section {
     }
 }
 
-pub(crate) fn clients(stages: &[Stage]) -> Section {
+pub(crate) fn clients(stages: &[Stage], remains: Remains) -> Section {
     let mut table =
         Table::new(["clients so far", "per second", "seats up", "records", "memory, MiB", "disk, MiB"]);
     for stage in stages {
@@ -67,6 +67,8 @@ pub(crate) fn clients(stages: &[Stage]) -> Section {
         ];
         table.add(&count(stage.clients), cells.map(Some));
     }
+    let mut left = Table::new(["left once idle", "records", "quota, bytes"]);
+    left.add("at the fullest seat", [remains.records, remains.quota_use].map(|n| Some(count(n))));
     let (first, second) = stages.split_at(stages.len() / 2);
     let growth = |what: &str, size: fn(&Stage) -> u64| {
         let [before, after] = [first, second].map(|half| half.iter().map(size).max().unwrap_or(0));
@@ -77,5 +79,10 @@ pub(crate) fn clients(stages: &[Stage]) -> Section {
         .into_iter()
         .chain(growth("disk", |stage| stage.disk))
         .collect();
-    Section { title: CLIENTS, text: include_str!("clients.template").trim_end(), tables: vec![table], faults }
+    Section {
+        title: CLIENTS,
+        text: include_str!("clients.template").trim_end(),
+        tables: vec![table, left],
+        faults,
+    }
 }

@@ -71,6 +71,10 @@ pub(super) fn number(x: f64) -> String {
     }
 }
 
+pub(super) fn mebibytes(bytes: u64) -> f64 {
+    bytes as f64 / f64::from(1 << 20)
+}
+
 /// A count, with commas between thousands.
 pub(super) fn count(n: u64) -> String {
     grouped(&n.to_string())
@@ -94,6 +98,12 @@ fn grouped(digits: &str) -> String {
 /// The median, with the least and the most in brackets.
 pub(super) fn spread(spread: Spread) -> String {
     format!("{} ({}–{})", number(spread.median), number(spread.min), number(spread.max))
+}
+
+/// The least and the most, or one number if they look alike.
+pub(super) fn range(spread: Spread) -> String {
+    let [min, max] = [spread.min, spread.max].map(number);
+    if min == max { min } else { format!("{min}–{max}") }
 }
 
 #[cfg(test)]

@@ -31,9 +31,10 @@ use xtask::run::{command, output, root, target};
 use xtask::tools::{CHROMIUM, FIREFOX};
 
 use crate::args::Part;
-use crate::parts::Timing;
+use crate::parts::{Rounds, Timing};
 pub(crate) use contention::contention;
 use machine::Machine;
+use record::Conditions;
 pub(crate) use record::Record;
 pub(crate) use section::Section;
 
@@ -83,9 +84,11 @@ pub(crate) fn print_section(section: &Section, others: f64) -> Result<()> {
     Ok(())
 }
 
-/// The date, command, machine and versions, for the page.
-pub(crate) fn provenance(arguments: &str) -> Result<String> {
-    Ok(Machine::read(&target())?.provenance(arguments, &versions::versions()))
+/// The conditions of a part that has just been measured.
+pub(crate) fn part_conditions(part: Part, rounds: Rounds, background_cpu: f64) -> Result<Conditions> {
+    let Machine { facts: machine, day } = Machine::read(&target())?;
+    let options = [rounds.count as f64, rounds.time.as_secs_f64(), rounds.warm_up.as_secs_f64()];
+    Ok(Conditions { day, options, software: versions::versions(part), machine, background_cpu })
 }
 
 fn conditions(others: f64) -> Result<String> {

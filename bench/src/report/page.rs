@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use anyhow::{Context, Result};
 
+use super::markdown::Table;
 use super::record::Record;
 use crate::args::Part;
 
@@ -51,34 +52,45 @@ pub(super) fn page(records: &[(Part, Record)], separate: &str) -> String {
     page
 }
 
-/// Describes each run: the first in full, and the others by their parts and what differs.
+/// Lists the machine, and each part's options and versions. A fact that holds for only some parts names them.
 fn provenance(records: &[(Part, Record)]) -> String {
-    let (mut runs, mut text) = (Vec::<&str>::new(), String::new());
-    for run in records.iter().map(|(_, record)| record.provenance.as_str()) {
-        if run.is_empty() || runs.contains(&run) {
-            continue;
+    let parts: Vec<_> = records
+        .iter()
+        .filter_map(|(part, record)| Some((format!("`{part}`"), record.conditions.as_ref()?)))
+        .collect();
+    let mut table = Table::new([
+        "`--parts`",
+        "date",
+        "`--rounds`",
+        "`--seconds`",
+        "`--warm-up`",
+        "other CPU, %",
+        "versions",
+    ]);
+    let mut facts = Vec::new();
+    for (part, run) in &parts {
+        let [rounds, seconds, warm_up] = run.options.map(|option| option.to_string());
+        let background = format!("{:.0}", 100.0 * run.background_cpu);
+        let cells = [run.day.clone(), rounds, seconds, warm_up, background, run.software.join(", ")];
+        table.add(part, cells.map(|cell| (!cell.is_empty()).then_some(cell)));
+        for fact in &run.machine {
+            let sharing = parts.iter().filter(|(_, other)| other.machine.contains(fact));
+            let names: Vec<&str> = sharing.map(|(part, _)| part.as_str()).collect();
+            let only =
+                if names.len() < parts.len() { format!(" ({})", names.join(", ")) } else { String::new() };
+            let line = format!("* {fact}{only}\n");
+            if !facts.contains(&line) {
+                facts.push(line);
+            }
         }
-        let parts = records.iter().filter(|(_, record)| record.provenance == run);
-        if !runs.is_empty() {
-            let names: Vec<_> = parts.clone().map(|(part, _)| format!("`{part}`")).collect();
-            text += &format!("\n\nA separate run covers {}.\n", names.join(", "));
-        }
-        let is_known = |line: &str| {
-            line.starts_with('*') && runs.first().is_some_and(|first| first.lines().any(|fact| fact == line))
-        };
-        text.extend(run.trim().lines().filter(|line| !is_known(line)).flat_map(|line| [line, "\n"]));
-        let background = parts.map(|(_, record)| 100.0 * record.background_cpu).fold(0.0, f64::max);
-        text += &format!(
-            "* the kernel's threads and other processes used at most {background:.0} % of the CPU time of any part"
-        );
-        runs.push(run);
     }
-    text
+    format!("{}\n{}", facts.concat(), table.render().trim_end())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::report::record::Conditions;
 
     #[test]
     fn a_section_does_not_repeat_the_hardware() {
@@ -88,8 +100,12 @@ mod tests {
 
     #[test]
     fn shows_results_failures_and_differing_conditions() {
-        let record = |name, provenance: &str| Record {
-            provenance: format!("{provenance}\n* same cores"),
+        let record = |name, day: &str| Record {
+            conditions: Some(Conditions {
+                software: vec![format!("etcd of {name}")],
+                machine: vec!["same cores".to_owned(), format!("kernel {day}")],
+                ..Conditions::default()
+            }),
             ..Record::new([(name, format!("table of {name}"))], &[])
         };
         let records = [
@@ -104,12 +120,13 @@ mod tests {
             "## Devices",
             "table of stall",
             "on Monday",
-            "`contention`, `sessions`.\non Friday",
-            "same cores",
+            "* kernel on Friday (`contention`, `sessions`)",
+            "* same cores\n",
             "* `regions`: no root",
         ] {
             assert_eq!(page.matches(text).count(), 1, "{text} in {page}");
         }
+        assert!(page.lines().any(|row| row.starts_with("| `stall`") && row.ends_with("etcd of stall |")));
         assert!(page.contains("Not measured.") && !page.contains('{'), "{page}");
     }
 }

@@ -1,10 +1,12 @@
 //! The tables of `docs/benchmarks.md`.
 
-use super::markdown::{Table, callers, count, number, spread};
+use super::markdown::{Table, callers, count, mebibytes, range, spread};
 use super::record::Record;
 use crate::load::{Latencies, Op, Timeline, Workload};
-use crate::parts::comparison::{CACHED_GETS, GETS, ONE_PUT, PUTS, SEPARATE_PUTS, SWAPS};
-use crate::parts::{CLIENT_KINDS, FAULT_OPS, Failovers, Large, Regions, Rows, Sample};
+use crate::parts::comparison::{
+    CACHED_GETS, GETS, LONG_LISTS, ONE_PUT, PUTS, SEPARATE_PUTS, SHORT_LISTS, SWAPS,
+};
+use crate::parts::{CLIENT_KINDS, FAULT_OPS, Failovers, Large, Regions, Rows, Sample, Upkeep};
 use crate::results::{Measure, P50_MS, P99_MS, RATE, Results, Spread};
 use crate::systems::Name;
 
@@ -14,10 +16,6 @@ const HEDGED: Measure =
 
 /// The columns that follow throughput and its ratio.
 const DETAILS: [(&str, Measure); 3] = [("CPU, µs", CPU), ("p50, ms", P50_MS), ("p99, ms", P99_MS)];
-
-fn median(spread: Spread) -> String {
-    number(spread.median)
-}
 
 fn title(name: Name) -> &'static str {
     match name {
@@ -43,10 +41,14 @@ fn throughput(results: &Results, workload: Workload, ratio: Ratio, details: &[(&
     let unit = match workload.op {
         Op::Put => "puts/s",
         Op::Swap => "swaps/s",
-        _ => "gets/s",
+        Op::List(_) => "listings/s",
+        Op::GetLearned | Op::GetMutable => "gets/s",
     };
     let ratio_head = if matches!(ratio, Ratio::ToShared) { "÷ shared" } else { "PaxosKV ÷ this" };
-    let clients = callers(workload.callers);
+    let clients = match workload.op {
+        Op::List(keys) => format!("{}, {} keys", callers(workload.callers), count(keys as u64)),
+        _ => callers(workload.callers),
+    };
     let mut table =
         Table::new([&clients, unit, ratio_head].into_iter().chain(details.iter().map(|column| column.0)));
     for name in results.names(&[workload]) {
@@ -56,7 +58,7 @@ fn throughput(results: &Results, workload: Workload, ratio: Ratio, details: &[(&
             Ratio::ToShared => (title(name), [name, Name::Ws]),
         };
         let ratio = results.ratio(pair.map(|name| (workload, name)), RATE).filter(|_| pair[0] != pair[1]);
-        let details = details.iter().map(|(_, measure)| results.spread(workload, name, *measure).map(median));
+        let details = details.iter().map(|(_, measure)| results.spread(workload, name, *measure).map(range));
         let rates = [results.spread(workload, name, RATE), ratio].map(|cell| cell.map(spread));
         table.add(title, rates.into_iter().chain(details));
     }
@@ -68,7 +70,7 @@ pub(crate) fn servers(results: &Results) -> Record {
         throughput(results, PUTS, Ratio::Lead(Name::Ws), &[&DETAILS[..], &[("hedged, %", HEDGED)]].concat());
     let [swaps, mut gets] =
         [SWAPS, GETS].map(|load| throughput(results, load, Ratio::Lead(Name::Ws), &DETAILS));
-    let cached = results.spread(CACHED_GETS, Name::Ws, RATE).map(median);
+    let cached = results.spread(CACHED_GETS, Name::Ws, RATE).map(spread);
     gets.add("PaxosKV, cached write-once keys", [cached, None].into_iter().chain(DETAILS.map(|_| None)));
     let mut one = Table::new(["1 client", "p50, ms", "÷ fdatasync", "p99, ms"]);
     for name in results.names(&[ONE_PUT]) {
@@ -76,7 +78,7 @@ pub(crate) fn servers(results: &Results) -> Record {
         let [p50, p99] = [P50_MS, P99_MS].map(|measure| results.spread(ONE_PUT, name, measure));
         one.add(
             title(name),
-            [p50.map(spread), syncs.filter(|_| name != Name::Append).map(spread), p99.map(median)],
+            [p50.map(spread), syncs.filter(|_| name != Name::Append).map(spread), p99.map(range)],
         );
     }
     let tables = [("puts", puts), ("one client", one), ("swaps", swaps), ("gets", gets)];
@@ -86,6 +88,21 @@ pub(crate) fn servers(results: &Results) -> Record {
 pub(crate) fn connections(results: &Results) -> Record {
     let table = throughput(results, SEPARATE_PUTS, Ratio::ToShared, &DETAILS);
     Record::new([("connections", table.render())], &results.faults)
+}
+
+pub(crate) fn listings(results: &Results) -> Record {
+    let table = |workload| throughput(results, workload, Ratio::Lead(Name::Ws), &DETAILS).render();
+    Record::new([("listings", [SHORT_LISTS, LONG_LISTS].map(table).join("\n"))], &results.faults)
+}
+
+pub(crate) fn connected(run: &Rows<Upkeep>) -> Record {
+    let mut table = Table::new(["per server", "CPU, % of a core", "memory, MiB", "without clients, MiB"]);
+    let memory = |bytes: &[u64]| Spread::of(bytes.iter().copied().map(mebibytes));
+    for (title, runs) in &run.rows {
+        let cpu = Spread::of(runs[0].cpu.iter().map(|share| 100.0 * share));
+        table.add(title, [cpu, memory(&runs[0].memory), memory(&runs[0].empty)].map(|cell| cell.map(spread)));
+    }
+    Record::new([("connected", table.render())], &run.faults)
 }
 
 pub(crate) fn libraries(results: &Results) -> Record {
@@ -121,7 +138,7 @@ pub(crate) fn stall(run: Rows<Timeline>) -> Record {
                 slowest.map(spread),
                 retained.map(spread),
                 of(Timeline::worst_second).map(spread),
-                of(Timeline::baseline).map(median),
+                of(Timeline::baseline).map(range),
             ],
         );
         rounds.sort_by(|one, other| one.slowest_ms.total_cmp(&other.slowest_ms));
@@ -131,37 +148,42 @@ pub(crate) fn stall(run: Rows<Timeline>) -> Record {
 }
 
 pub(crate) fn faults(run: &Rows<Vec<Timeline>>) -> Record {
-    let mut table = Table::new(["fault"].into_iter().chain(CLIENT_KINDS));
-    let worst = |clients: &[Timeline]| {
-        let slowest = Spread::of(clients.iter().map(|client| client.slowest_ms))?.max;
-        let retained = Spread::of(clients.iter().map(Timeline::worst_second))?.min;
-        Some(format!("{} ms, {} %", count(slowest.ceil() as u64), retained.floor()))
-    };
-    for (title, rounds) in &run.rows {
-        table.add(title, rounds[0].chunks(FAULT_OPS.len()).map(worst));
-    }
-    Record::new([("faults", table.render())], &run.faults)
-}
-
-pub(crate) fn regions(run: &Regions) -> Record {
-    let table = |title, rows: &Rows<Sample>, cell: fn(&[&Latencies]) -> Option<String>| {
-        let mut table = Table::new([title, "put", "swap", "set", "get", "lock and unlock"]);
-        for (title, regions) in &rows.rows {
-            let column = |call: usize| regions.iter().map(|sample| &sample[call]).collect::<Vec<_>>();
-            table.add(title, (0..regions[0].len()).map(|call| cell(&column(call))));
+    let table = |head, worst: fn(&[Timeline]) -> Option<f64>| {
+        let mut table = Table::new([head].into_iter().chain(CLIENT_KINDS));
+        for (title, rounds) in &run.rows {
+            let cell = |kind| {
+                Spread::of(rounds.iter().filter_map(|round| worst(round.chunks(FAULT_OPS.len()).nth(kind)?)))
+            };
+            table.add(title, (0..CLIENT_KINDS.len()).map(|kind| cell(kind).map(range)));
         }
         table.render()
     };
-    let means = |regions: &[&Latencies]| {
-        let Spread { min, max, .. } = Spread::of(regions.iter().map(|times| times.mean()))?;
-        Some(if regions.len() == 1 { number(max) } else { format!("{}–{}", number(min), number(max)) })
-    };
-    let tail =
-        |regions: &[&Latencies]| Some([90, 100].map(|rank| number(regions[0].percentile(rank))).join(", "));
     let tables = [
-        ("three regions", table("3 regions: mean, ms", &run.three, means)),
-        ("five regions", table("5 regions: mean, ms", &run.five, means)),
-        ("distant seat", table("p90 and slowest, ms", &run.distant, tail)),
+        table("slowest request, ms", |clients| {
+            clients.iter().map(|client| client.slowest_ms).reduce(f64::max)
+        }),
+        table("worst second, %", |clients| clients.iter().map(Timeline::worst_second).reduce(f64::min)),
+    ];
+    Record::new([("faults", tables.join("\n"))], &run.faults)
+}
+
+pub(crate) fn regions(run: &Regions) -> Record {
+    let table = |title, rows: &Rows<Sample>, measure: fn(&Latencies) -> f64| {
+        let mut table = Table::new([title, "put", "swap", "set", "get", "lock and unlock"]);
+        for (title, regions) in &rows.rows {
+            let cell = |call: usize| Spread::of(regions.iter().map(|sample| measure(&sample[call])));
+            table.add(title, (0..regions[0].len()).map(|call| cell(call).map(range)));
+        }
+        table.render()
+    };
+    let distant = [
+        table("p90, ms", &run.distant, |times| times.percentile(90)),
+        table("slowest, ms", &run.distant, |times| times.percentile(100)),
+    ];
+    let tables = [
+        ("three regions", table("3 regions: mean, ms", &run.three, Latencies::mean)),
+        ("five regions", table("5 regions: mean, ms", &run.five, Latencies::mean)),
+        ("distant seat", distant.join("\n")),
     ];
     Record::new(tables, &[&run.three, &run.five, &run.distant].map(|rows| rows.faults.clone()).concat())
 }

@@ -19,10 +19,21 @@ pub(crate) struct Record {
     pub(crate) timelines: Vec<(String, Timeline)>,
     /// Failed requests and checks.
     pub(crate) faults: Vec<String>,
-    /// The date, the options and the machine, in Markdown.
-    pub(crate) provenance: String,
+    /// Absent if the part failed as a whole.
+    pub(crate) conditions: Option<Conditions>,
+}
+
+/// How a part was measured. Parts can be repeated singly, so each has its own.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Conditions {
+    pub(super) day: String,
+    /// The values of `--rounds`, `--seconds` and `--warm-up`.
+    pub(super) options: [f64; 3],
+    /// The other software that took part, with versions.
+    pub(super) software: Vec<String>,
+    pub(super) machine: Vec<String>,
     /// The share of CPU time that other processes used, from 0 to 1.
-    pub(crate) background_cpu: f64,
+    pub(super) background_cpu: f64,
 }
 
 impl Record {

@@ -3,18 +3,24 @@
 use std::process::Command;
 
 use xtask::run::output;
-use xtask::tools::{ETCD, REDIS, Tool, ZOOKEEPER};
+use xtask::tools::{ETCD, NODE, REDIS, Tool, ZOOKEEPER};
 
-pub(super) fn versions() -> String {
-    format!(
-        "PaxosKV {}, etcd {}, ZooKeeper {}, Redis {}, openraft {}, OmniPaxos {}",
-        env!("CARGO_PKG_VERSION"),
-        version(ETCD, "--version"),
-        version(ZOOKEEPER, "version"),
-        version(REDIS, "--version"),
-        locked("openraft"),
-        locked("omnipaxos")
-    )
+use crate::args::Part;
+
+/// The software that a part runs besides PaxosKV.
+pub(super) fn versions(part: Part) -> Vec<String> {
+    let etcd = || format!("etcd {}", version(ETCD, "--version"));
+    let zookeeper = || format!("ZooKeeper {}", version(ZOOKEEPER, "version"));
+    match part {
+        Part::Servers => vec![etcd(), zookeeper(), format!("Redis {}", version(REDIS, "--version"))],
+        Part::Regions => vec![etcd(), zookeeper(), format!("Node.js {}", version(NODE, "--version"))],
+        Part::Stall | Part::Failover | Part::Contention => vec![etcd(), zookeeper()],
+        Part::Listings | Part::Connected => vec![etcd()],
+        Part::Libraries => {
+            vec![format!("openraft {}", locked("openraft")), format!("OmniPaxos {}", locked("omnipaxos"))]
+        }
+        Part::Connections | Part::Large | Part::Faults | Part::Sessions => Vec::new(),
+    }
 }
 
 /// The first version number that a tool prints.

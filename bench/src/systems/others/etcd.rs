@@ -5,21 +5,22 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use etcd_client::{
-    Compare, CompareOp, EventType, KeyValue, KvClient, LockOptions, PutOptions, Txn, TxnOp, TxnOpResponse,
+    Compare, CompareOp, EventType, GetOptions, KeyValue, KvClient, LockOptions, PutOptions, Txn, TxnOp,
+    TxnOpResponse,
 };
 use futures::StreamExt;
 use tokio::sync::OnceCell;
-use xtask::tools::ETCD;
 
+use super::LEASE;
 use super::ensemble::{Layout, LeaderBased};
 use super::startup::until_up;
-use super::{LEASE, install};
-use crate::load::{Client, Coordinator, Values, Version};
+use crate::load::{Client, Coordinator, RENEWALS_PER_TTL, Values, Version};
 use crate::servers::{Process, Site, free_ports};
 use crate::systems::Name;
 
 /// Starts three members with default options.
 fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
+    let program = xtask::etcd::install().map_err(anyhow::Error::msg)?;
     let folder = site.folder(&layout.directory)?;
     let url = |port: &u16| format!("http://127.0.0.1:{port}");
     let (clients, peers) = (free_ports(3)?, &layout.peer_ports);
@@ -35,7 +36,7 @@ fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
             format!("--initial-advertise-peer-urls={peer}"),
             format!("--initial-cluster={}", members.join(",")),
         ];
-        Process::start(&format!("etcd {}", n + 1), ETCD.need().map_err(anyhow::Error::msg)?, args, &folder)
+        Process::start(&format!("etcd {}", n + 1), &program, args, &folder)
     };
     Ok(((0..3).map(start).collect::<Result<_>>()?, clients.iter().map(url).collect()))
 }
@@ -68,10 +69,10 @@ impl Etcd {
             let mut leases = self.client.lease_client();
             let lease = leases.grant(self.ttl, None).await?;
             let (mut keeper, mut answers) = leases.keep_alive(lease.id()).await?;
-            let third = Duration::from_secs(lease.ttl().unsigned_abs()) / 3;
+            let interval = Duration::from_secs(lease.ttl().unsigned_abs()) / RENEWALS_PER_TTL;
             tokio::spawn(async move {
                 while keeper.keep_alive().await.is_ok() && answers.message().await.is_ok() {
-                    tokio::time::sleep(third).await;
+                    tokio::time::sleep(interval).await;
                 }
             });
             Ok::<_, anyhow::Error>(lease.id())
@@ -91,7 +92,6 @@ impl LeaderBased for Etcd {
     const AT_LEADER: Name = Name::EtcdLeader;
 
     fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
-        install(ETCD)?;
         launch(site, layout)
     }
 
@@ -116,6 +116,10 @@ impl Client for Etcd {
 
     async fn get(&self, key: &str) -> Result<bool> {
         Ok(!self.kv.clone().get(key, None).await?.kvs().is_empty())
+    }
+
+    async fn list(&self, prefix: &str) -> Result<usize> {
+        Ok(self.kv.clone().get(prefix, Some(GetOptions::new().with_prefix())).await?.kvs().len())
     }
 
     async fn put_leased(&self, key: &str, value: &str) -> Result<()> {

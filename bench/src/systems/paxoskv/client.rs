@@ -1,11 +1,11 @@
 //! The native client: an observer or an embedded seat.
 
 use anyhow::{Context, Result, ensure};
-use futures::StreamExt;
+use futures::{StreamExt, TryStreamExt};
 use paxoskv::{Chosen, Generation};
 use paxoskv_core::KeyVersion;
 
-use crate::load::{Client, Version};
+use crate::load::{Client, TTL, Version};
 
 /// A node. An application has one, and all its callers share it.
 #[derive(Clone)]
@@ -58,6 +58,18 @@ impl Client for Node {
 
     async fn get(&self, key: &str) -> Result<bool> {
         Ok(self.cluster.get(key).await?.is_some())
+    }
+
+    async fn list(&self, prefix: &str) -> Result<usize> {
+        Ok(self.cluster.keys(prefix).consistent().try_collect::<Vec<_>>().await?.len())
+    }
+
+    async fn put_leased(&self, key: &str, value: &str) -> Result<()> {
+        let session = self.cluster.open_session().ttl(TTL).await?;
+        version_if_won(key, &self.cluster.put(key, value).bound_to(&session).await?)?;
+        // The node renews the session until it is dropped.
+        tokio::spawn(async move { session.ended().await });
+        Ok(())
     }
 
     async fn take_over(&self, key: &str) -> Result<()> {

@@ -83,6 +83,11 @@ impl Cluster {
         Http::new(self.address(seat)).counter("paxoskv_keys").await
     }
 
+    /// The bytes that count towards a seat's quota.
+    pub(crate) async fn quota_use(&self, seat: usize) -> Result<u64> {
+        Http::new(self.address(seat)).counter("paxoskv_store_bytes").await
+    }
+
     fn start_with(&self, seat: usize, prefix: &[&str], options: &[&str]) -> Result<Process> {
         let (address, data) = (self.address(seat), self.data(seat));
         let mut args = vec!["node".to_owned(), seat.to_string(), format!("--cluster={NAME}")];

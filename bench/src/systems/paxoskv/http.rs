@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, stream};
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 
 use super::client::version_from_json;
-use crate::load::{Client, Values, Version};
+use crate::load::{Client, RENEWALS_PER_TTL, TTL, Values, Version};
 
 /// A connection that was idle for longer is replaced, because the server may have closed it.
 const IDLE: Duration = Duration::from_secs(5);
@@ -31,6 +31,12 @@ pub(crate) struct Http {
     swaps: Arc<AtomicU64>,
     /// How many locks this client has requested.
     locks: Arc<AtomicU64>,
+}
+
+/// The response that grants a session or a lock.
+#[derive(serde::Deserialize)]
+pub(super) struct Grant {
+    pub(super) session: String,
 }
 
 struct Connection {
@@ -170,6 +176,19 @@ impl Client for Http {
 
     async fn get(&self, key: &str) -> Result<bool> {
         Ok(self.request(&format!("GET /v1/kv/%22{key}%22"), "", "", |_| Ok(())).await?.is_some())
+    }
+
+    async fn put_leased(&self, key: &str, value: &str) -> Result<()> {
+        let Grant { session } =
+            self.json(&format!("POST /v1/sessions?ttl={}s", TTL.as_secs()), "", "").await?;
+        self.write(key, &format!("?session={session}"), TEXT, value).await?;
+        let (client, renewal) = (self.clone(), format!("PUT /v1/sessions/{session}"));
+        tokio::spawn(async move {
+            while client.json::<IgnoredAny>(&renewal, "", "").await.is_ok() {
+                tokio::time::sleep(TTL / RENEWALS_PER_TTL).await;
+            }
+        });
+        Ok(())
     }
 
     async fn put_mutable(&self, key: &str, value: &str) -> Result<Version> {

@@ -5,7 +5,7 @@ use futures::StreamExt;
 use serde::Deserialize;
 
 use super::client::Node;
-use super::http::Http;
+use super::http::{Grant, Http};
 use crate::load::{Coordinator, Values};
 
 impl Coordinator for Node {
@@ -43,11 +43,6 @@ struct Entry {
     revision: u64,
     #[serde(default)]
     won: bool,
-}
-
-#[derive(Deserialize)]
-struct Grant {
-    session: String,
 }
 
 impl Coordinator for Http {
