@@ -10,6 +10,7 @@ pub mod demo;
 pub mod etcd;
 mod files;
 pub mod fuzz;
+mod integrations;
 pub mod later;
 pub mod needs;
 mod npm;

@@ -105,7 +105,10 @@ fn every_command_names_every_setting_that_it_ignores() {
     let all: BTreeSet<String> = commands.iter().flat_map(|(_, variables)| variables.clone()).collect();
     assert!(commands.len() > 25 && all.len() > 60, "{commands:?}");
     let key = |variable: &str| variable["PAXOSKV_".len()..].to_lowercase().replace('_', "-");
-    let has_key = |key: &String| !key.starts_with("pass-") && key != "seat" && key != "keys-prefix";
+    let has_key = |key: &String| {
+        !key.starts_with("pass-")
+            && !["seat", "keys-prefix", "set-ttl", "erase-prefix"].contains(&key.as_str())
+    };
     // The shell of `demo` reads further variables, and is tested below.
     for (command, own) in commands.iter().filter(|(command, _)| command != "demo") {
         let line = line_for(command, own);
@@ -149,6 +152,8 @@ fn warns_about_options_without_effect() {
         ("put k v --bound-to-bucket b", "--bound-to-bucket is ignored"),
         ("PAXOSKV_DEFAULT=d get k --wait", "PAXOSKV_DEFAULT: --default is ignored"),
         ("PAXOSKV_LOCAL=1 get k --wait", "PAXOSKV_LOCAL is ignored: --wait overrides it"),
+        ("PAXOSKV_TTL=5s set m v", "PAXOSKV_TTL is ignored: `set` does not read it"),
+        ("PAXOSKV_PREFIX=p erase m", "PAXOSKV_PREFIX is ignored: `erase` does not read it"),
         ("PAXOSKV_TTL=5s put k v", "PAXOSKV_TTL is ignored: `put` does not read it"),
         ("PAXOSKV_BUCKET=b lock l -- true", "PAXOSKV_BUCKET is ignored"),
         ("PAXOSKV_SECRET=x get k", "did you mean PAXOSKV_SECRET_FILE?"),
