@@ -41,6 +41,9 @@ pub(crate) async fn stall(site: &Site, rounds: Rounds) -> Rows<Timeline> {
             if let Ok(timeline) = &timeline {
                 eprintln!("  {title:36}{timeline}");
                 timeline.error.iter().for_each(|error| rows.fail(title, error));
+                if timeline.baseline() <= 0.0 {
+                    rows.fail(title, "in one round, no put succeeded even before the freeze");
+                }
             }
             rows.add(title, timeline);
         }
