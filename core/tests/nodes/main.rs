@@ -15,6 +15,7 @@ mod compaction;
 mod contention;
 mod disks;
 mod fairness;
+mod identified_swaps;
 #[cfg(not(target_family = "wasm"))]
 mod keys;
 mod leases;

@@ -37,6 +37,8 @@ pub(super) struct Tries {
     lost: u8,
     /// The time from the last loss to the next try, in milliseconds, and the same for the loss before.
     took: [u32; 2],
+    /// Whether the last try has been sent a second time.
+    is_repeated: bool,
 }
 
 impl Tries {
@@ -108,9 +110,13 @@ impl Losses {
         kind: SwapKind,
         expected: KeyVersion,
     ) -> Option<(Arrival, Tries)> {
-        let loss =
-            self.0.remove(&swap.first_of_lane()).filter(|loss| loss.key == *key && loss.swap < swap)?;
-        let Tries { lost, took } = loss.tries;
+        let loss = self.0.remove(&swap.first_of_lane()).filter(|loss| loss.key == *key)?;
+        let Tries { lost, took, is_repeated } = loss.tries;
+        if swap <= loss.swap {
+            // A swap whose ID the caller chose confirms its loss with one repeat. More would keep the turn for ever.
+            let confirms = swap == loss.swap && kind == SwapKind::Plain && !is_repeated;
+            return confirms.then_some((loss.arrival, Tries { is_repeated: true, ..loss.tries }));
+        }
         if kind == SwapKind::Keepalive {
             return (loss.swap.next() == swap).then_some((loss.arrival, loss.tries));
         }
@@ -128,6 +134,6 @@ impl Losses {
         let time = cx.now.saturating_sub(loss.at);
         let took = [u32::try_from(time.as_millis()).ok()?, took[0]];
         (time < limit.saturating_add(round_trips(cx)))
-            .then_some((loss.arrival, Tries { lost: lost.saturating_add(1), took }))
+            .then_some((loss.arrival, Tries { lost: lost.saturating_add(1), took, is_repeated: false }))
     }
 }
