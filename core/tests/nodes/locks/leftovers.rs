@@ -12,7 +12,10 @@ use crate::virtual_time::World;
 const REPEATS: u64 = 100;
 
 fn with_short_retention() -> World {
-    World::with(Settings { keep_names: 0, keep_names_for: Duration::from_secs(1), ..Settings::default() })
+    let mut world = World::with_delay(Duration::ZERO);
+    world.settings =
+        Settings { keep_names: 0, keep_names_for: Duration::from_secs(1), ..Settings::default() };
+    world
 }
 
 /// The bytes by which a store grows for each repetition of `work`, once it has been warmed up in the same way.
@@ -76,6 +79,10 @@ fn the_slots_of_a_closed_barrier_keep_their_generations() {
 #[test]
 fn a_process_that_locks_once_leaves_nothing() {
     let cron_job = |world: &mut World, _: &Cluster, n: u64| {
+        // The process is nearer to each seat than they are to each other, so its Goodbye overtakes their messages.
+        world.network.intercept(|from, to, _| {
+            Duration::from_millis(if from.starts_with("seat") && to.starts_with("seat") { 3 } else { 0 })
+        });
         let process = world.node(&format!("process {n}")).entropy([4 + n as u8; 32]);
         let (node, driver) = process.dial((1..=3).map(|seat| format!("seat {seat}"))).build().unwrap();
         world.begin(driver);

@@ -54,6 +54,8 @@ struct SuspicionQuery {
     /// The sessions known when the query was sent, by which time their owner was suspended. Sessions that it opens
     /// after returning must not be ended.
     leases: Vec<Lease>,
+    /// Whether anyone was waiting for one of them to end.
+    is_monitored: bool,
     replies: Vec<Confirmation>,
     /// How much longer than usual it stays open, because replies to earlier queries came too late.
     extension: Duration,
@@ -259,6 +261,7 @@ impl FailureDetector {
             at: cx.now,
             sent: cx.now,
             leases,
+            is_monitored: watches.is_monitored(&incarnation),
             replies,
             extension,
             first,
@@ -369,6 +372,12 @@ impl FailureDetector {
         }
         let Some(query) = self.drop_query(cx, &incarnation) else { return };
         for lease in query.leases {
+            // A Goodbye can overtake the decision of its sender's last release, which has arrived by now.
+            let records = registers.records();
+            let is_unused = !query.is_monitored && !registers.table.leases.has_live_entry(records, &lease);
+            if is_unused && !records.has_ended(&lease) {
+                continue;
+            }
             if let Some(session) = lease.session() {
                 cx.outbox.output(Output::Lost { session });
             }
