@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 
 import { EXEMPT } from "./exempt.js";
 
-const SOURCE_DIRECTORIES = ["web/js", "web/www"];
+const SOURCE_DIRECTORIES = ["bench/js", "web/js", "web/www"];
 const OPTIONS = [
   ["--allowJs", "--checkJs", "--strict", "--noUncheckedIndexedAccess", "--noEmit", "--pretty", "false"],
   ["--target", "es2023", "--module", "esnext", "--moduleResolution", "bundler"],

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::binaries::{self, Binary};
 use crate::run::{all_errors, command, root, run};
-use crate::{setup, tools};
+use crate::{etcd, setup, tools};
 
 /// Their pins are independent of those in `tests/requirements.txt`, so they have an environment of their own.
 fn environment() -> PathBuf {
@@ -41,7 +41,7 @@ pub(crate) fn patroni(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(crate) fn patroni_on_etcd() -> Result<(), String> {
-    test(&tools::ETCD.need()?, &["test_patroni.py"])
+    test(&etcd::install()?, &["test_patroni.py"])
 }
 
 /// Installs the packages with pip, and runs test files against a cluster of `server`.

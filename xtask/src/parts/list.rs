@@ -8,8 +8,8 @@ use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::releases::{dist, semver};
 use crate::tools::{
-    BROWSERS, COTURN, CURL, CXX, ETCD, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE, NPM, OPENSSL,
-    POSTGRES, PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS, SYSTEMD_ANALYZE, VALGRIND,
+    BROWSERS, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE, NPM, OPENSSL, POSTGRES,
+    PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS, SYSTEMD_ANALYZE, VALGRIND,
     WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
 };
 use crate::{checks, consumer, fuzz, integrations, package};
@@ -98,7 +98,7 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Root, NAMESPACES, Tools(&[CURL, OPENSSL, POSTGRES, PYTHON])])
         .long(),
     Part::new("network/patroni-etcd", Binaries::None, |_| integrations::patroni_on_etcd())
-        .needs(&[Root, NAMESPACES, Tools(&[ETCD, POSTGRES, PYTHON])])
+        .needs(&[Root, NAMESPACES, Tools(&[POSTGRES, PYTHON])])
         .long(),
     Part::new("native/quick", Binaries::None, native::quick),
     Part::new("native/tests", Binaries::All, native::tests),
