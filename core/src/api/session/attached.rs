@@ -5,6 +5,8 @@
 //! session's state, which it read beforehand, for a closed one. A further claim renews the session after its intent, so
 //! either the scan finds it or the swap loses.
 
+use std::ops::Range;
+
 use super::renewal;
 use crate::api::call::{Call, unexpected};
 use crate::api::found::Found;
@@ -70,24 +72,47 @@ pub(crate) async fn release_opener(call: &Call, session: SessionId) -> Result<()
     if !Rules::of_thread().releases_keep_other_claims() {
         return call.end(session.lease()).await;
     }
-    for tries in 0..session.opener_latch().map_or(usize::MAX, |_| MAX_CLOSINGS) {
-        if let Some(latch) = session.opener_latch().filter(|_| tries == MAX_CLOSINGS_WHILE_HELD) {
-            call.end(latch).await?;
-        }
-        let Some(state) = renewal::read_for_swap(call, session, tries == 0).await? else { return Ok(()) };
+    let latch = session.opener_latch();
+    let closing =
+        close(call, session, 0..if latch.is_some() { MAX_CLOSINGS_WHILE_HELD } else { usize::MAX }).await?;
+    if closing == Closing::Done {
+        return Ok(());
+    }
+    let why = "an older release granted this claim, so it can only end with its session: release the session's other \
+               claims first, or close the session";
+    call.end(latch.ok_or_else(|| Error::Unsupported { why: why.into() })?).await?;
+    if closing == Closing::LostToRenewals {
+        // The release has succeeded. A session that cannot be closed in time expires once its renewals stop.
+        close(call, session, MAX_CLOSINGS_WHILE_HELD..MAX_CLOSINGS).await.ok();
+    }
+    Ok(())
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Closing {
+    Done,
+    HasFurtherClaims,
+    LostToRenewals,
+}
+
+async fn close(call: &Call, session: SessionId, tries: Range<usize>) -> Result<Closing, Error> {
+    for number in tries {
+        let Some(state) = renewal::read_for_swap(call, session, number == 0).await? else {
+            return Ok(Closing::Done);
+        };
         // A further claim renews the session after its intent. So either the scan finds it, or the swap loses.
         if state.version().revision > 0 && has_further_claims(call, session).await? {
-            break;
+            return Ok(Closing::HasFurtherClaims);
         }
         match call.swap(session.state_key(), state.version(), SessionInfo::closed()).await {
-            Ok(Some(chosen)) if chosen.won() => return call.end(session.lease()).await,
+            Ok(Some(chosen)) if chosen.won() => {
+                return call.end(session.lease()).await.map(|()| Closing::Done);
+            }
             Ok(_) | Err(Error::LeaseEnded) => {}
             Err(error) => return Err(error),
         }
     }
-    let why = "an older release granted this claim, so it can only end with its session: release the session's other \
-               claims first, or close the session";
-    call.end(session.opener_latch().ok_or_else(|| Error::Unsupported { why: why.into() })?).await
+    Ok(Closing::LostToRenewals)
 }
 
 /// Whether the session may hold or request a claim that does not end with the one that opened it.

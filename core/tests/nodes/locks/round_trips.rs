@@ -103,6 +103,6 @@ fn renewals_do_not_keep_a_released_lock_held() {
     world.begin(async move { while renewer.renew_session(session).await.is_ok() {} });
     world.pass(Duration::from_secs(1));
     let release = world.run(holder.lock("a").timeout(16 * ROUND_TRIP).release_for(session, None));
-    assert_eq!(release.unwrap_err().code(), "Timeout", "the session is never idle for long enough to close");
+    assert_eq!(release, Ok(true));
     assert!(world.run(next.lock("a").try_now()).unwrap().is_some());
 }
