@@ -114,7 +114,8 @@ impl Losses {
         let Tries { lost, took, is_repeated } = loss.tries;
         if swap <= loss.swap {
             // A swap whose ID the caller chose confirms its loss with one repeat. More would keep the turn for ever.
-            let confirms = swap == loss.swap && kind == SwapKind::Plain && !is_repeated;
+            let is_prompt = cx.now.saturating_sub(loss.at) < RETRY_WITHIN.saturating_add(round_trips(cx));
+            let confirms = swap == loss.swap && kind == SwapKind::Plain && is_prompt && !is_repeated;
             return confirms.then_some((loss.arrival, Tries { is_repeated: true, ..loss.tries }));
         }
         if kind == SwapKind::Keepalive {

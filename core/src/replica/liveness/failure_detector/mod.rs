@@ -372,7 +372,7 @@ impl FailureDetector {
         }
         let Some(query) = self.drop_query(cx, &incarnation) else { return };
         for lease in query.leases {
-            // A Goodbye can overtake the decision of its sender's last release, which has arrived by now.
+            // A Goodbye can overtake the decision of its sender's last release, which has usually arrived by now.
             let records = registers.records();
             let is_unused = !query.is_monitored && !registers.table.leases.has_live_entry(records, &lease);
             if is_unused && !records.has_ended(&lease) {
@@ -445,7 +445,7 @@ impl FailureDetector {
             (incarnation, known.links, known.left).hash(hasher);
         }
         for (incarnation, query) in &self.queries {
-            (incarnation, query.number, &query.leases).hash(hasher);
+            (incarnation, query.number, &query.leases, query.is_monitored).hash(hasher);
             query.replies.iter().for_each(|reply| reply.seat.hash(hasher));
         }
     }
