@@ -8,7 +8,7 @@ use paxoskv_tests::guide::{Reader, folder};
 const TESTED: [&str; 3] = ["console", "js", "jsx"];
 
 /// Pages that need the npm package, and are run by the browser tests.
-const WITH_PACKAGE: &[&str] = &["start/libp2p", "start/workers"];
+const WITH_PACKAGE: &[&str] = &["start/devices", "start/libp2p", "start/workers"];
 
 /// Defines a test for each page, and `PAGES`, the list of their paths from `docs`.
 macro_rules! pages {
