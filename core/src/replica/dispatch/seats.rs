@@ -305,7 +305,7 @@ impl Replica {
                 self.detector.handle_query(cx, &self.peers, link, query, incarnation);
             }
             Message::SuspicionReply { query, lost_for } => {
-                self.detector.handle_reply(cx, electorate, registers, seat, query, lost_for);
+                self.detector.handle_reply(cx, electorate, registers, &self.watches, (seat, query), lost_for);
             }
             Message::ClockQuery { query } if electorate.may_vote() => {
                 let unix_ms = cx.unix_ms();

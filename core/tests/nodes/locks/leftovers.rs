@@ -79,15 +79,20 @@ fn the_slots_of_a_closed_barrier_keep_their_generations() {
 #[test]
 fn a_process_that_locks_once_leaves_nothing() {
     let cron_job = |world: &mut World, _: &Cluster, n: u64| {
-        // The process is nearer to each seat than they are to each other, so its Goodbye overtakes their messages.
-        world.network.intercept(|from, to, _| {
-            Duration::from_millis(if from.starts_with("seat") && to.starts_with("seat") { 3 } else { 0 })
+        // The Goodbye overtakes the messages between seats, except at seat 1, which hears of it from the others first.
+        world.network.intercept(|from, to, _| match (from.starts_with("seat"), to) {
+            (false, "seat 1") => Duration::from_millis(5),
+            (true, _) if to.starts_with("seat") => Duration::from_millis(3),
+            _ => Duration::ZERO,
         });
+        let timer = world.timer.clone();
         let process = world.node(&format!("process {n}")).entropy([4 + n as u8; 32]);
         let (node, driver) = process.dial((1..=3).map(|seat| format!("seat {seat}"))).build().unwrap();
         world.begin(driver);
         async move {
-            node.lock(n.to_string()).before_leaving().await.unwrap().release().await.unwrap();
+            let guard = node.lock(n.to_string()).before_leaving().await.unwrap();
+            timer.sleep_micros(300_000).await;
+            guard.release().await.unwrap();
             node.leave().await;
         }
     };

@@ -54,8 +54,6 @@ struct SuspicionQuery {
     /// The sessions known when the query was sent, by which time their owner was suspended. Sessions that it opens
     /// after returning must not be ended.
     leases: Vec<Lease>,
-    /// Whether anyone was waiting for one of them to end.
-    is_monitored: bool,
     replies: Vec<Confirmation>,
     /// How much longer than usual it stays open, because replies to earlier queries came too late.
     extension: Duration,
@@ -261,7 +259,6 @@ impl FailureDetector {
             at: cx.now,
             sent: cx.now,
             leases,
-            is_monitored: watches.is_monitored(&incarnation),
             replies,
             extension,
             first,
@@ -274,7 +271,7 @@ impl FailureDetector {
             "a reply to a dropped query would count"
         );
         cx.outbox.send(electorate.voter_links(), &Message::SuspicionQuery { query, incarnation });
-        self.tally(cx, electorate, registers, incarnation);
+        self.tally(cx, electorate, registers, watches, incarnation);
     }
 
     fn drop_query(&mut self, cx: &Context, incarnation: &Incarnation) -> Option<SuspicionQuery> {
@@ -330,8 +327,8 @@ impl FailureDetector {
         cx: &mut Context,
         electorate: &Electorate,
         registers: &mut Registers,
-        seat: Seat,
-        query: QueryId,
+        watches: &Watches,
+        (seat, query): (Seat, QueryId),
         silent_ms: u64,
     ) {
         if query.opening != cx.me.opening {
@@ -351,7 +348,7 @@ impl FailureDetector {
         let until = if counts { asked.at.saturating_add(silent) } else { Duration::MAX };
         asked.replies.retain(|reply| reply.seat != seat);
         asked.replies.push(Confirmation { seat, received: cx.now, until });
-        self.tally(cx, electorate, registers, incarnation);
+        self.tally(cx, electorate, registers, watches, incarnation);
     }
 
     /// Proposes the end of the queried sessions if a quorum suspects their owner and this seat still does.
@@ -360,6 +357,7 @@ impl FailureDetector {
         cx: &mut Context,
         electorate: &Electorate,
         registers: &mut Registers,
+        watches: &Watches,
         incarnation: Incarnation,
     ) {
         let Some(query) = self.queries.get(&incarnation) else { return };
@@ -372,9 +370,11 @@ impl FailureDetector {
         }
         let Some(query) = self.drop_query(cx, &incarnation) else { return };
         for lease in query.leases {
-            // A Goodbye can overtake the decision of its sender's last release, which has usually arrived by now.
+            // The news that a node has left can overtake the decision of its last release, and the end of its watch of
+            // its own session. Both have usually arrived by now.
             let records = registers.records();
-            let is_unused = !query.is_monitored && !registers.table.leases.has_live_entry(records, &lease);
+            let is_unused = !watches.is_monitored(&incarnation)
+                && !registers.table.leases.has_live_entry(records, &lease);
             if is_unused && !records.has_ended(&lease) {
                 continue;
             }
@@ -445,7 +445,7 @@ impl FailureDetector {
             (incarnation, known.links, known.left).hash(hasher);
         }
         for (incarnation, query) in &self.queries {
-            (incarnation, query.number, &query.leases, query.is_monitored).hash(hasher);
+            (incarnation, query.number, &query.leases).hash(hasher);
             query.replies.iter().for_each(|reply| reply.seat.hash(hasher));
         }
     }
