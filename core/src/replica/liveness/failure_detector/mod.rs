@@ -503,7 +503,7 @@ mod tests {
         let query = query_of(&mut cx);
         assert!(!registers.has_attempt(&end), "one seat alone ends nothing");
         let second = Seat::new(2).unwrap();
-        detector.handle_reply(&mut cx, &electorate, &mut registers, second, query, 1_000);
+        detector.handle_reply(&mut cx, &electorate, &mut registers, &watches, (second, query), 1_000);
         assert!(registers.has_attempt(&end));
     }
 
