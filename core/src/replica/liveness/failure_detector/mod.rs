@@ -502,7 +502,7 @@ mod tests {
         detector.check_all(&mut cx, &electorate, &mut registers, &Watches::default());
         let query = query_of(&mut cx);
         assert!(!registers.has_attempt(&end), "one seat alone ends nothing");
-        let second = Seat::new(2).unwrap();
+        let (second, watches) = (Seat::new(2).unwrap(), Watches::default());
         detector.handle_reply(&mut cx, &electorate, &mut registers, &watches, (second, query), 1_000);
         assert!(registers.has_attempt(&end));
     }
