@@ -43,6 +43,7 @@
 use std::cmp::Ordering;
 use std::io::{self, Read};
 
+use paxoskv_core::Opening;
 use paxoskv_core::storage::{Batch, Record};
 
 use super::names::{Kind, Name};
@@ -171,8 +172,8 @@ pub(super) fn write_frame(bytes: &mut Vec<u8>, header: &Header, start: u64, body
 }
 
 /// The number of bytes that a record takes in a body.
-pub(super) fn put_len(record: &Record) -> usize {
-    9 + record.key.len() + record.value.len()
+pub(super) fn put_len(key: &[u8], value: &[u8]) -> usize {
+    9 + key.len() + value.len()
 }
 
 /// The length of a frame whose body has `body` bytes.
@@ -276,14 +277,6 @@ impl Body {
         &self.0
     }
 
-    pub(super) fn of(number: u64, batch: &Batch) -> Self {
-        let mut body = Self::new(number);
-        body.0.reserve(batch.puts.iter().map(put_len).sum());
-        batch.removes.iter().for_each(|key| body.add(&Change::Remove(key)));
-        batch.puts.iter().for_each(|Record { key, value }| body.add(&Change::Put(key, value)));
-        body
-    }
-
     pub(super) fn add(&mut self, change: &Change<'_>) {
         let bytes = &mut self.0;
         match change {
@@ -312,6 +305,34 @@ impl Body {
 
     pub(super) fn len(&self) -> usize {
         self.0.len()
+    }
+}
+
+/// A batch in one buffer, which has no number yet.
+///
+/// The replica's thread creates it. Reading and freeing each record on the storage thread would move its memory between
+/// the cores' caches twice.
+pub(super) struct EncodedBatch {
+    pub(super) opening: Opening,
+    body: Body,
+}
+
+impl From<&Batch> for EncodedBatch {
+    fn from(batch: &Batch) -> Self {
+        let mut body = Body::new(0);
+        body.0.reserve(batch.puts.iter().map(|record| put_len(&record.key, &record.value)).sum());
+        batch.removes.iter().for_each(|key| body.add(&Change::Remove(key)));
+        batch.puts.iter().for_each(|Record { key, value }| body.add(&Change::Put(key, value)));
+        Self { opening: batch.opening, body }
+    }
+}
+
+impl EncodedBatch {
+    /// The body with this batch number, or `None` if the batch has no changes.
+    pub(super) fn numbered(mut self, number: u64) -> Option<Body> {
+        let (field, changes) = self.body.0.split_at_mut(size_of::<u64>());
+        field.copy_from_slice(&number.to_le_bytes());
+        (!changes.is_empty()).then_some(self.body)
     }
 }
 

@@ -3,9 +3,9 @@
 use std::hash::BuildHasher;
 
 use hashbrown::HashMap;
-use paxoskv_core::storage::{Batch, Record};
+use paxoskv_core::storage::Record;
 
-use super::frame::put_len;
+use super::frame::{Body, Change, put_len, read_body};
 
 /// A sample of the live records, weighted by size.
 ///
@@ -22,13 +22,18 @@ pub(super) struct Live {
 impl Live {
     pub(super) fn new(grain: u64, records: &[Record]) -> Self {
         let mut live = Self { grain, sample: HashMap::new(), bytes: 0 };
-        records.iter().for_each(|record| live.set(&record.key, put_len(record)));
+        records.iter().for_each(|Record { key, value }| live.set(key, put_len(key, value)));
         live
     }
 
-    pub(super) fn apply(&mut self, batch: &Batch) {
-        batch.removes.iter().for_each(|key| self.set(key, 0));
-        batch.puts.iter().for_each(|record| self.set(&record.key, put_len(record)));
+    pub(super) fn apply(&mut self, body: &Body) {
+        for change in read_body(body.bytes()).into_iter().flat_map(|(_, changes)| changes) {
+            match change {
+                Change::Put(key, value) => self.set(key, put_len(key, value)),
+                Change::Remove(key) => self.set(key, 0),
+                Change::End { .. } => {}
+            }
+        }
     }
 
     /// The estimated length of a snapshot.
@@ -52,8 +57,14 @@ impl Live {
 #[cfg(test)]
 mod tests {
     use paxoskv_core::Opening;
+    use paxoskv_core::storage::Batch;
 
+    use super::super::frame::EncodedBatch;
     use super::*;
+
+    fn body(puts: Vec<Record>, removes: Vec<Vec<u8>>) -> Body {
+        EncodedBatch::from(&Batch { opening: Opening(1), puts, removes }).numbered(1).unwrap()
+    }
 
     #[test]
     fn a_small_sample_follows_puts_overwrites_and_removals() {
@@ -63,10 +74,10 @@ mod tests {
         let mut live = Live::new(2048, &records(187));
         assert!((6_000_000..10_000_000).contains(&live.bytes()), "{}", live.bytes());
         assert!(live.sample.len() < 5000);
-        live.apply(&Batch { opening: Opening(1), puts: records(87), removes: Vec::new() });
+        live.apply(&body(records(87), Vec::new()));
         assert!((3_000_000..5_000_000).contains(&live.bytes()), "{}", live.bytes());
         let large = Record { key: b"large".to_vec(), value: vec![0; 9986] };
-        live.apply(&Batch { opening: Opening(1), puts: vec![large], removes: keys().collect() });
+        live.apply(&body(vec![large], keys().collect()));
         assert_eq!(live.bytes(), 10_000);
     }
 }

@@ -11,10 +11,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use paxoskv_core::Opening;
-use paxoskv_core::storage::{Batch, Loaded, StorageError};
+use paxoskv_core::storage::{Loaded, StorageError};
 
 use super::disk::{BLOCK, Disk};
-use super::frame::{Body, SECTOR, frame_len};
+use super::frame::{EncodedBatch, SECTOR, frame_len};
 use super::live::Live;
 use super::names::{Files, Name, Place, UNFINISHED};
 use super::read::{Extent, failed, make_durable, read_records};
@@ -164,21 +164,18 @@ impl Log {
     }
 
     /// Makes a batch durable, or changes nothing.
-    pub(super) fn apply(&mut self, batch: &Batch) -> Result<(), StorageError> {
+    pub(super) fn apply(&mut self, batch: EncodedBatch) -> Result<(), StorageError> {
         if batch.opening != self.opening {
             return Err(StorageError::TakenOver { found: self.opening, expected: batch.opening });
         }
-        if batch.puts.is_empty() && batch.removes.is_empty() {
-            return Ok(());
-        }
-        let body = Body::of(self.next, batch);
+        let Some(body) = batch.numbered(self.next) else { return Ok(()) };
         let min_length = (2 * SECTOR + frame_len(body.len())).next_multiple_of(BLOCK) as u64;
         while !self.active.can_hold(&body) {
             self.begin_segment(min_length)?;
         }
         self.active.append(&body)?;
         self.next += 1;
-        self.live.apply(batch);
+        self.live.apply(&body);
         self.tidy();
         Ok(())
     }

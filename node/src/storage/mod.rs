@@ -254,7 +254,9 @@ impl paxoskv_core::Storage for LogStorage {
         }
         // Let the links send this turn's Accepts first: the storage thread may preempt this one when it wakes up.
         yield_once().await;
-        let applied = self.run(|reply| Job::Apply(batch, reply)).await;
+        let encoded = frame::EncodedBatch::from(&batch);
+        drop(batch);
+        let applied = self.run(|reply| Job::Apply(encoded, reply)).await;
         if applied.is_err() {
             self.opening = None;
         }

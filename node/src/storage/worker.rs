@@ -10,11 +10,12 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use futures::channel::oneshot;
-use paxoskv_core::storage::{Batch, Loaded, StorageError};
+use paxoskv_core::storage::{Loaded, StorageError};
 
 #[cfg(feature = "redb")]
 use super::convert::convert;
 use super::disk::{Disk, Folder};
+use super::frame::EncodedBatch;
 use super::log::{Log, Plan};
 use super::space::Space;
 
@@ -35,7 +36,7 @@ type Reply<T> = oneshot::Sender<Result<T, StorageError>>;
 /// A job with its reply channel. The job runs even if the receiver has been dropped.
 pub(super) enum Job {
     Open(Reply<Loaded>),
-    Apply(Batch, Reply<()>),
+    Apply(EncodedBatch, Reply<()>),
 }
 
 /// What the storage thread publishes. The lock is never held during I/O.
@@ -139,9 +140,9 @@ impl Store {
         })
     }
 
-    pub(super) fn apply(&mut self, batch: &Batch) -> Result<(), StorageError> {
+    pub(super) fn apply(&mut self, batch: impl Into<EncodedBatch>) -> Result<(), StorageError> {
         self.attempt(|store| match &mut store.log {
-            Some(log) => log.apply(batch),
+            Some(log) => log.apply(batch.into()),
             None => Err(StorageError::Failed("the store is not open yet".into())),
         })
     }
@@ -165,7 +166,7 @@ fn work(mut store: Store, inbox: &mpsc::Receiver<Job>, report: &Mutex<Report>) {
             Ok(Job::Open(reply)) => drop(reply.send(store.open())),
             Ok(Job::Apply(batch, reply)) => {
                 lock(report).writing_since = Some(Instant::now());
-                let result = store.apply(&batch);
+                let result = store.apply(batch);
                 lock(report).writing_since = None;
                 drop(reply.send(result));
             }

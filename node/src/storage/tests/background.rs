@@ -54,7 +54,7 @@ fn a_removal_does_not_wait_for_preallocation_and_its_space_is_freed_later() {
     let gated = Arc::new(Gated(disk.clone(), receiver.into()));
     let (mut log, loaded) = Log::open(gated, Plan { inline: false, ..plan }).unwrap();
     let files = disk.list();
-    log.apply(&batch(loaded.opening, &[], &[b"large"])).unwrap();
+    log.apply((&batch(loaded.opening, &[], &[b"large"])).into()).unwrap();
     assert!(log.has_shrunk() && disk.list() == files);
     drop(gate);
     while log.has_shrunk() {
