@@ -92,7 +92,9 @@ impl Value {
     }
 
     pub(crate) fn from_wire<T: Wire>(item: &T) -> Self {
-        Self::plain(&crate::codec::encode(item))
+        let mut bytes = Writer::with_room(128);
+        item.write(&mut bytes);
+        Self::plain(bytes.written())
     }
 }
 

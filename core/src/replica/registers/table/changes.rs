@@ -4,7 +4,7 @@ use super::groups::Groups;
 use crate::replica::runtime::Slot;
 
 /// The number of keys in a full group. Changing a key scans the group of its previous change.
-const GROUP: usize = 256;
+const GROUP: usize = 64;
 
 #[derive(Clone, Default)]
 pub(super) struct Changes {

@@ -379,6 +379,7 @@ impl Table {
         let dirty = self.journal.start_batch();
         writes.puts.reserve(dirty.len());
         let (floor, mut has_discarded) = (self.records.floor, false);
+        let mut buffer = Writer::with_room(512);
         for slot in dirty {
             if let Some(record) = self.records.get(slot).filter(|_| self.has_expired_value(slot)) {
                 self.vacate(slot, self.records.next_generation(&record.id, record.held.generation()));
@@ -395,7 +396,7 @@ impl Table {
                 writes.removes.push(encode(&record.id));
                 self.records.close(slot);
             } else if rules.persist_ends() || !is_page(&record.id) {
-                writes.puts.push(encode_row(record));
+                writes.puts.push(encode_row(record, &mut buffer));
             }
         }
         if has_discarded {
@@ -404,14 +405,13 @@ impl Table {
     }
 }
 
-/// Encodes a record as a [`Row`], into a buffer of the right size.
-fn encode_row(record: &mut KeyRecord) -> Record {
-    let value = record.held.entry().map_or(0, |entry| entry.value.cbor().len());
-    let mut row = Writer::with_room(value + 64);
+/// Encodes a record as a [`Row`]. Its size is not known in advance, so all rows of a batch share the buffer `row`.
+fn encode_row(record: &mut KeyRecord, row: &mut Writer) -> Record {
+    row.clear();
     row.array(2);
-    record.held.change(|acceptor| acceptor.write(&mut row)); // Unlike `to_acceptor`, this clones no entry.
+    record.held.change(|acceptor| acceptor.write(row)); // Unlike `to_acceptor`, this clones no entry.
     row.uint(record.last_change());
-    Record { key: encode(&record.id), value: row.finish() }
+    Record { key: encode(&record.id), value: row.written().to_vec() }
 }
 
 /// How far an acceptor has got, without its entry.
