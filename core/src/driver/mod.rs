@@ -9,7 +9,7 @@
 //! | `survey` | The check that all addresses lead to one cluster |
 //! | `published` | State that handles can read and wait on |
 //!
-//! The driver implements group commit. In each turn it passes all ready inputs to the replica, and persists the
+//! The driver implements group commit. In each cycle it passes all ready inputs to the replica, and persists the
 //! resulting writes as one batch. The replica keeps running while a batch is in flight, and its new writes go into the
 //! next batch.
 
@@ -42,8 +42,8 @@ use crate::timer::Timer;
 use crate::transport::Transport;
 use crate::types::Error;
 
-/// The maximum number of inputs per turn, so that a flood of requests cannot delay replies.
-const TURN: usize = 512;
+/// The maximum number of inputs per cycle, so that a flood of requests cannot delay replies.
+const CYCLE: usize = 512;
 
 pub(crate) struct Driver<S, T, C> {
     pub(crate) setup: Setup,
@@ -108,7 +108,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         loop {
             node.update_quota(self.quota, storage.as_ref());
             node.review_links();
-            let batch = node.end_turn();
+            let batch = node.end_cycle();
             if let Some((batch, storage)) = batch.and_then(|batch| Some((batch, storage.take()?))) {
                 applying.set(apply(storage, batch).fuse());
             }
@@ -120,9 +120,9 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
                 sleeping_until = at;
                 sleeping.set(self.timer.sleep_until(at).fuse());
             }
-            // A turn ends when nothing more is ready, or after `TURN` inputs.
+            // A cycle ends when nothing more is ready, or after `CYCLE` inputs.
             let (mut taken, mut may_yield) = (0, gathers_calls);
-            while taken < TURN {
+            while taken < CYCLE {
                 let ready = poll_fn(|cx| {
                     let next = sources.poll(|source| match source {
                         Source::Storage => applying.as_mut().poll_unless_done(cx).map(|(back, applied)| {
@@ -134,7 +134,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
                             poll_command(&mut commands, cx)
                         }
                         Source::Transport => node.poll_transport(cx).map(Ready::Event),
-                        // Other inputs fire expired timers too, so a short turn needs no tick.
+                        // Other inputs fire expired timers too, so a short cycle needs no tick.
                         Source::Timer if (1..SHARE).contains(&taken) => Poll::Pending,
                         Source::Timer => sleeping.as_mut().poll_unless_done(cx).map(|()| Ready::Timer),
                     });
@@ -146,7 +146,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
                     None => break,
                 }
             }
-            if taken == TURN {
+            if taken == CYCLE {
                 yield_now().await;
             }
         }

@@ -258,7 +258,7 @@ impl Published {
     }
 
     /// Publishes the figures that nobody waits for.
-    pub(super) fn end_turn(&self, counters: Counters, cluster_id: Option<ClusterId>) {
+    pub(super) fn end_cycle(&self, counters: Counters, cluster_id: Option<ClusterId>) {
         let mut state = self.state();
         (state.counters, state.cluster_id) = (counters, cluster_id);
         // The npm package has neither logs nor metrics. Its hook prints each text once.

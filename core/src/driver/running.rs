@@ -47,7 +47,7 @@ pub(super) struct Running<'a, T, C> {
     survey: Option<Box<dyn Gate>>,
     finished_survey: Option<Box<dyn Gate>>,
     tasks: FuturesUnordered<Task>,
-    /// Dropped sessions, to be unpublished at the end of this turn.
+    /// Dropped sessions, to be unpublished at the end of this cycle.
     unused: Vec<u64>,
     /// Callers waiting for `leave` to complete.
     leaving: Vec<oneshot::Sender<()>>,
@@ -257,8 +257,8 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         }
     }
 
-    /// Ends a turn, executes its outputs and fails overdue calls. Returns the batch to persist, if any.
-    pub(super) fn end_turn(&mut self) -> Option<Batch> {
+    /// Ends a cycle, executes its outputs and fails overdue calls. Returns the batch to persist, if any.
+    pub(super) fn end_cycle(&mut self) -> Option<Batch> {
         if self.survey_ends_at().is_some_and(|at| at <= self.timer.now()) {
             self.finish_survey();
         }
@@ -285,7 +285,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         }
         let (batches, batch_time) = self.persisted;
         let counters = Counters { batches, batch_time, ..self.replica.counters() };
-        self.published.end_turn(counters, self.replica.cluster_id());
+        self.published.end_cycle(counters, self.replica.cluster_id());
         let mut batch = None;
         while let Some(output) = self.replica.next_output() {
             match output {

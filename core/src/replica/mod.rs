@@ -286,8 +286,8 @@ impl Replica {
     /// Starts a batch if one is needed and none is in progress. Messages that depend on state which is not yet durable
     /// stay in the outbox.
     pub fn end_turn(&mut self) {
-        self.cx.probes.end_turn();
-        self.watches.end_turn();
+        self.cx.probes.end_cycle();
+        self.watches.end_cycle();
         loop {
             let works = self.cx.me.seat.is_some() && !matches!(self.stopped, Some(Error::Storage { .. }));
             if works && !self.cx.outbox.is_persisting() {

@@ -83,13 +83,13 @@ super::group::group! { $ swaps:
     inquiries_end_with_term: InquiriesEndWithTerm,
     /// A put whose latch a compaction has ended may never have been chosen, so it is not reported as erased.
     retired_latches_show_no_win: RetiredLatchesShowNoWin,
-    /// Only the first try of a set gets an offer. Otherwise two seats give out the same spare revisions.
+    /// Only the first try of a set gets an offer. Otherwise two seats give out the same revisions.
     only_first_tries_carry: OnlyFirstTriesCarry,
     /// An observer reports no loss of a put if an earlier request for it named no generation.
     ///
     /// Counterexample: the entry ends, and the abandoned seat gets the put chosen.
     stray_puts_may_win: StrayPutsMayWin,
-    /// A spare revision goes only to a set that was waiting at the offer. The swap may have won before a later one
+    /// An offered revision goes only to a set that was waiting at the offer. The swap may have won before a later one
     /// began.
     passengers_precede_the_swap: PassengersPrecedeTheSwap,
     /// A seat that has not learned the version that a swap expects reads the key before it answers.

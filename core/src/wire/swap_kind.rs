@@ -12,8 +12,8 @@ pub(crate) enum SwapKind {
     Plain,
     /// It computes another value, and tries until it wins.
     Update,
-    /// It tries the same value until it wins. `spare` of the revisions that it skips are for other sets.
-    Set { spare: u16 },
+    /// It tries the same value until it wins. `offered` of the revisions that it skips are for other sets.
+    Set { offered: u16 },
     /// It swaps nothing, and only gets or keeps the turn of a slow update that consists of plain swaps.
     Keepalive,
 }

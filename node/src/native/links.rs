@@ -66,7 +66,7 @@ impl TlsFailures {
 
 /// Both transports. A peer connected over both is recognised by its `Hello`, and only one link is kept.
 pub(crate) struct Links {
-    joined: Joined<Part<WsTransport>, Part<Libp2pTransport>>,
+    joined: Joined<Optional<WsTransport>, Optional<Libp2pTransport>>,
     /// Configured addresses that have not been dialled yet.
     given: BTreeSet<String>,
     known: Known,
@@ -83,9 +83,9 @@ impl Links {
         given: BTreeSet<String>,
         known: Known,
     ) -> Self {
-        let ws = Part { transport: Some(ws), dials: by_ws };
+        let ws = Optional { transport: Some(ws), dials: by_ws };
         Self {
-            joined: Joined::new(ws, Part { transport: libp2p, dials: true }),
+            joined: Joined::new(ws, Optional { transport: libp2p, dials: true }),
             given,
             known,
             tls_failures: TlsFailures::default(),
@@ -143,12 +143,12 @@ impl Transport for Links {
 }
 
 /// A transport that may be missing, or may only listen.
-struct Part<T> {
+struct Optional<T> {
     transport: Option<T>,
     dials: bool,
 }
 
-impl<T: Transport> Transport for Part<T> {
+impl<T: Transport> Transport for Optional<T> {
     fn addresses(&self) -> Vec<String> {
         self.transport.as_ref().filter(|_| self.dials).map_or_else(Vec::new, Transport::addresses)
     }

@@ -252,7 +252,7 @@ impl paxoskv_core::Storage for LogStorage {
         if is_empty && self.opening == Some(batch.opening) {
             return Ok(());
         }
-        // Let the links send this turn's Accepts first: the storage thread may preempt this one when it wakes up.
+        // Let the links send this cycle's Accepts first: the storage thread may preempt this one when it wakes up.
         yield_once().await;
         let encoded = frame::EncodedBatch::from(&batch);
         drop(batch);

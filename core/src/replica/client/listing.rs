@@ -12,7 +12,7 @@ use crate::wire::{Listed, Outcome};
 /// The maximum number of keys on a page of a listing.
 pub(super) const MAX_PAGE_KEYS: usize = 1_000;
 
-/// The maximum number of keys that a request visits in one turn.
+/// The maximum number of keys that a request visits in one cycle.
 pub(super) const MAX_VISITS: usize = 8_192;
 
 /// A listing seeks ahead after this many keys without its prefix. A seek costs about as much as visiting them.

@@ -10,7 +10,7 @@
 //! | `listing` | Reads that one seat answers without a quorum |
 //! | `scans` | Quorum reads of the keys that are attached to a session |
 //! | `watches` | Requests that wait for a key to change |
-//! | `walks` | Prefix watches and listings, which can take many turns |
+//! | `walks` | Prefix watches and listings, which can take many cycles |
 //! | `clock` | The time from which a duration counts |
 //! | `status` | The cluster's status as this node sees it |
 

@@ -81,11 +81,11 @@ fn runs_once(cx: &Context, op: &Op) -> bool {
     }
 }
 
-/// Only a first try gets an offer, so that only one seat gives out the spare revisions.
+/// Only a first try gets an offer, so that only one seat gives out the offered revisions.
 fn kind_of_update(cx: &Context, op: &Op) -> SwapKind {
     match *op {
         Op::Set { is_retry, skipped, spare, .. } if !is_retry || !cx.rules.only_first_tries_carry() => {
-            SwapKind::Set { spare: spare.min(skipped) }
+            SwapKind::Set { offered: spare.min(skipped) }
         }
         _ => SwapKind::Update,
     }

@@ -1,6 +1,6 @@
 //! Requests that walk through many keys: prefix watches and listings (`docs/internals/protocol.md#prefix-watches`).
 //!
-//! Any number of keys can lie between two that a request wants, so a walk can take many turns.
+//! Any number of keys can lie between two that a request wants, so a walk can take many cycles.
 //!
 //! An observer sends a cursor to the seat that issued it. After 5 s without changes, that seat syncs and sends an empty
 //! page, so the observer lists again elsewhere only if the seat is cut off or slow.
@@ -18,11 +18,11 @@ use crate::replica::runtime::{Context, Event, Origin, Page, Slot};
 use crate::types::{Bucket, Incarnation, Key};
 use crate::wire::{Change, Cursor, Outcome};
 
-/// The work for watchers and listings after which a turn does no more, in bytes sent.
-pub(super) const TURN_BUDGET: usize = 1 << 20;
+/// The work for watchers and listings after which a cycle does no more, in bytes sent.
+pub(super) const CYCLE_BUDGET: usize = 1 << 20;
 
 /// What visiting a key or a watcher counts as.
-pub(super) const VISIT: usize = TURN_BUDGET / MAX_VISITS;
+pub(super) const VISIT: usize = CYCLE_BUDGET / MAX_VISITS;
 
 /// How long an observer's watch goes without a reply. After twice as long it would list all keys at another seat.
 const CONFIRM_AFTER: Duration = Duration::from_secs(5);
@@ -181,7 +181,7 @@ impl Walks {
         }
     }
 
-    /// Advances the syncs, and the walks until `spent` reaches the turn's budget.
+    /// Advances the syncs, and the walks until `spent` reaches the cycle's budget.
     pub(super) fn advance(
         &mut self,
         cx: &mut Context,
@@ -200,13 +200,13 @@ impl Walks {
     }
 
     fn serve_due(&mut self, cx: &mut Context, registers: &Registers, spent: &mut usize) {
-        if *spent >= TURN_BUDGET || !take(&mut self.has_due) {
+        if *spent >= CYCLE_BUDGET || !take(&mut self.has_due) {
             return;
         }
         let mut at = 0;
         while let Some(walk) = self.all.get_mut(at) {
-            if *spent >= TURN_BUDGET {
-                // The others go first in the next turn.
+            if *spent >= CYCLE_BUDGET {
+                // The others go first in the next cycle.
                 let mut others = self.all.split_off(at);
                 others.append(&mut self.all);
                 (self.all, self.has_due) = (others, true);
@@ -271,7 +271,7 @@ impl Walk {
         Some(Outcome::Changes { cursor: self.cursor, items: take(&mut self.items), more })
     }
 
-    /// Returns whether more changes follow the page, or `None` if that takes another turn.
+    /// Returns whether more changes follow the page, or `None` if that takes another cycle.
     fn fill_page(&mut self, registers: &Registers, spent: &mut usize) -> Option<bool> {
         for (visits, record) in registers.records().changed_after(self.cursor.number).enumerate() {
             if visits == MAX_VISITS {

@@ -8,12 +8,12 @@
 //! already ended. On a native node, watchers that know the same state of a key share one request, which counts once
 //! towards `max_requests`.
 //!
-//! In one turn, a seat sends watchers of keys about 1 MiB. Prefix watches and listings get as much, or visit about
-//! 8,000 keys. The rest follows in later turns, so votes never wait long.
+//! In one cycle, a seat sends watchers of keys about 1 MiB. Prefix watches and listings get as much, or visit about
+//! 8,000 keys. The rest follows in later cycles, so votes never wait long.
 
 use std::time::Duration;
 
-use super::walks::{TURN_BUDGET, VISIT, Walks};
+use super::walks::{CYCLE_BUDGET, VISIT, Walks};
 use crate::replica::durability::CatchUp;
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Records, Registers};
@@ -22,18 +22,18 @@ use crate::sorted::{Gather, Map, Set};
 use crate::types::{Entry, Incarnation, KeyId, Lease};
 use crate::wire::{Outcome, Version};
 
-/// The longest wait for a turn, when the last one has left work over.
-const NEXT_TURN: Duration = Duration::from_millis(1);
+/// The longest wait for a cycle, when the last one has left work over.
+const NEXT_CYCLE: Duration = Duration::from_millis(1);
 
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Watches {
     /// The watchers of single keys, with the version that each has seen. A watched key is pinned.
     keys: Map<Slot, Vec<(Origin, Seen)>>,
-    /// The keys whose watchers a turn had no budget for, oldest first. A slot can be stale.
+    /// The keys whose watchers a cycle had no budget for, oldest first. A slot can be stale.
     postponed: Vec<Slot>,
     pub(crate) walks: Walks,
-    /// What single keys, and what walks, have used of their budgets in this turn.
+    /// What single keys, and what walks, have used of their budgets in this cycle.
     spent: usize,
     walked: usize,
     /// The sessions whose end registers are watched, by owner.
@@ -117,11 +117,11 @@ impl Watches {
         records.close(slot);
     }
 
-    pub(crate) fn end_turn(&mut self) {
+    pub(crate) fn end_cycle(&mut self) {
         (self.spent, self.walked) = (0, 0);
     }
 
-    /// Notifies the watchers of the keys that have changed, as far as the turn's budget goes.
+    /// Notifies the watchers of the keys that have changed, as far as the cycle's budget goes.
     pub(crate) fn notify_all(
         &mut self,
         cx: &mut Context,
@@ -129,7 +129,7 @@ impl Watches {
         registers: &mut Registers,
         catch_up: &CatchUp,
     ) {
-        while self.spent < TURN_BUDGET && !self.postponed.is_empty() {
+        while self.spent < CYCLE_BUDGET && !self.postponed.is_empty() {
             let slot = self.postponed.remove(0);
             self.notify(cx, &mut registers.table.records, slot, 0);
         }
@@ -143,7 +143,7 @@ impl Watches {
             self.walks.advance(cx, electorate, registers, catch_up, &mut self.walked);
         }
         if self.walks.has_due || !self.postponed.is_empty() {
-            cx.timers.set(cx.after(NEXT_TURN), Timer::Watches);
+            cx.timers.set(cx.after(NEXT_CYCLE), Timer::Watches);
         }
     }
 
@@ -157,7 +157,7 @@ impl Watches {
         for (origin, seen) in watchers.split_off(first) {
             let link = if let Origin::Observer(link, _) = origin { Some(link) } else { None };
             let is_news = Seen { version, revision } > seen;
-            if is_news && self.spent < TURN_BUDGET {
+            if is_news && self.spent < CYCLE_BUDGET {
                 // This node's own watchers share the value.
                 self.spent += VISIT + link.and(entry).map_or(0, |entry| entry.value.cbor().len());
                 let outcome = match entry.cloned() {

@@ -361,7 +361,7 @@ impl Replica {
         self.catch_up.handle_page(&mut self.cx, &mut self.store, self.registers.records(), link, page);
     }
 
-    /// Merges another seat's pages of ended leases. Returns false if they are too many for one turn.
+    /// Merges another seat's pages of ended leases. Returns false if they are too many for one cycle.
     pub(super) fn merge_ended(&mut self, ended: &[EndedLeases]) -> bool {
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         let is_merged = !cx.rules.catch_up_with_ends() || registers.learner(cx).merge_ended(ended);

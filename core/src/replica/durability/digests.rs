@@ -228,7 +228,7 @@ pub(crate) fn page(
     let (mut capacity, mut items, mut reached) = (Page::new(&cx.settings), Vec::new(), after);
     for record in table.records.changed_after(after).take_while(|record| record.last_change() <= upto) {
         let entry = table.records.state_of(record).1.filter(|_| is_compared(record.id()));
-        // Values and vacant keys count too, because the page also limits the work of one turn.
+        // Values and vacant keys count too, because the page also limits the work of one cycle.
         if is_loaded && items.len() == PAGE_UNDER_LOAD || !capacity.add(record.id().bytes(), entry) {
             return DigestPage { pass, after, upto: reached, more: true, items };
         }

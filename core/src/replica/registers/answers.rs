@@ -68,10 +68,10 @@ pub(super) fn answer_with_hints(cx: &mut Context, record: &KeyRecord, attempt: &
             });
         if is_answered {
             let outcome = match offer.zip(pending.swap()) {
-                Some(((carrier, spare), swap))
+                Some(((carrier, offered), swap))
                     if swap.request == carrier && matches!(swap.kind, SwapKind::Set { .. }) =>
                 {
-                    Outcome::Offer { entry: entry.clone().stamped(entry.stamp(), 0), spare }
+                    Outcome::Offer { entry: entry.clone().stamped(entry.stamp(), 0), spare: offered }
                 }
                 _ => value(pending, generation, entry, false),
             };

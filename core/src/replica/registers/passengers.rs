@@ -1,7 +1,7 @@
 //! Sets of different nodes that share one swap (`docs/internals/protocol.md#combined-swaps`).
 //!
 //! A set that is overwritten at once needs a revision, but its value need not be stored. So the set that has the turn,
-//! the *carrier*, skips spare revisions, which its seat gives to the sets that wait there. If such a *passenger* misses
+//! the *carrier*, skips extra revisions, which its seat gives to the sets that wait there. If such a *passenger* misses
 //! its answer, it has had no effect and can try again.
 //!
 //! A Set is an Update that ignores the old value. When a lost first try gets its turn, its seat answers Offer with the
@@ -13,7 +13,7 @@ use crate::replica::runtime::{Context, Event};
 use crate::types::{Entry, KeyVersion, RequestId, SwapId};
 use crate::wire::SwapKind;
 
-const MAX_SPARE: u16 = 16_384;
+const MAX_OFFERED: u16 = 16_384;
 
 /// Assigns the waiting sets to the next swap of a set that is about to get `learned` as its hint. Returns that set's ID,
 /// and the number of revisions that they need.
@@ -25,36 +25,36 @@ pub(super) fn offer(cx: &Context, attempt: &mut Attempt, learned: &Entry) -> Opt
     let mut unheld =
         attempt.pending.iter().filter(|pending| !pending.place.is_held()).filter_map(Pending::swap);
     let carrier = unheld.find(|swap| matches!(swap.kind, SwapKind::Set { .. }) && has_lost(swap))?.request;
-    let mut spare: u16 = 0;
+    let mut offered: u16 = 0;
     for pending in attempt.pending.iter_mut().filter(|pending| pending.place.is_held()) {
         if let Goal::Swap(swap) = &mut pending.goal
-            && swap.kind == (SwapKind::Set { spare: 0 })
+            && swap.kind == (SwapKind::Set { offered: 0 })
             && has_lost(swap)
-            && swap.skipped < MAX_SPARE - spare
+            && swap.skipped < MAX_OFFERED - offered
         {
             swap.carrier = Some(SwapId::from(carrier).next().into());
-            spare += swap.skipped + 1;
+            offered += swap.skipped + 1;
         }
     }
-    (spare > 0).then_some((carrier, spare))
+    (offered > 0).then_some((carrier, offered))
 }
 
 /// Answers the passengers of a swap that has just won. `learned` is any revision of the attempt's generation.
 pub(super) fn answer(cx: &mut Context, attempt: &mut Attempt, learned: &Entry) {
     let won = attempt.won_in_force;
     let Some(carrier) = attempt.swaps().find(|swap| Some(swap.request) == won) else { return };
-    let SwapKind::Set { spare } = &mut carrier.kind else { return };
-    let (mut expected, mut spare) = (carrier.expected, std::mem::take(spare));
+    let SwapKind::Set { offered } = &mut carrier.kind else { return };
+    let (mut expected, mut offered) = (carrier.expected, std::mem::take(offered));
     retain(&mut attempt.pending, &mut |pending| {
         let Some(swap) = pending.swap().filter(|swap| {
             (swap.carrier == won || pending.place.is_held() && !cx.rules.passengers_precede_the_swap())
                 && swap.expected.generation == expected.generation
-                && swap.skipped < spare
+                && swap.skipped < offered
         }) else {
             return true;
         };
         cx.emit(Event::Answer(pending.origin, Swap { expected, ..swap.clone() }.victory(learned)));
-        spare -= swap.skipped + 1;
+        offered -= swap.skipped + 1;
         expected = KeyVersion {
             revision: expected.revision.saturating_add(u64::from(swap.skipped) + 1),
             ..expected

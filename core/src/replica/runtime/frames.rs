@@ -11,7 +11,7 @@ pub(super) const HEAD: [u8; 5] = [0x9a, 0, 0, 0, 0];
 /// The frames that are being filled, for each link.
 #[derive(Clone, Default, Hash)]
 pub(super) struct Frames {
-    /// Sorted by link. It is emptied in nearly every turn, and a vector keeps its memory then.
+    /// Sorted by link. It is emptied in nearly every cycle, and a vector keeps its memory then.
     links: Vec<Queue>,
     /// The length of all messages, in bytes.
     bytes: usize,

@@ -1,4 +1,4 @@
-//! Lists that fill up again in every turn.
+//! Lists that fill up again in every cycle.
 
 /// The most items for which capacity is reserved in advance.
 const MAX_RESERVED: usize = 256;

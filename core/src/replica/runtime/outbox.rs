@@ -55,7 +55,7 @@ pub(crate) struct Outbox {
     open: bool,
     /// Outputs that are ready for the driver.
     outputs: VecDeque<Output>,
-    /// Messages that wait only for the end of the turn.
+    /// Messages that wait only for the end of the cycle.
     free: Frames,
     /// Replies to local clients. They are released after `free`.
     answers: Vec<Output>,

@@ -107,8 +107,8 @@ pub(crate) struct Probes {
     is_requested: bool,
     /// Whether a grace period has passed without enough answers, and they have not arrived since.
     lacks_answers: bool,
-    /// The time of this turn's first input. No ping leaves before the turn ends.
-    turn_started: Option<Micros>,
+    /// The time of this cycle's first input. No ping leaves before the cycle ends.
+    cycle_started: Option<Micros>,
     /// When this process last resumed from a pause.
     resumed: Micros,
     /// No grace period ends before this time.
@@ -323,8 +323,8 @@ impl Probes {
         self.received = self.received.saturating_add(1);
     }
 
-    pub(crate) fn end_turn(&mut self) {
-        self.turn_started = None;
+    pub(crate) fn end_cycle(&mut self) {
+        self.cycle_started = None;
     }
 
     fn record_delay(&mut self, now: Micros, delay: Micros) {
@@ -336,11 +336,11 @@ impl Probes {
     /// Advances the timer, if it has expired.
     pub(crate) fn take_due(&mut self, now: Duration) -> Option<ProbeTask> {
         let now = micros(now);
-        let turn_started = *self.turn_started.get_or_insert(now);
+        let cycle_started = *self.cycle_started.get_or_insert(now);
         let due = self.due.take_if(|due| *due <= now)?;
         // Between probes, the timer can be set to a time in the past.
         let expected = if self.grace.is_some() && self.rules.own_pause_is_one_step() { due } else { now };
-        self.record_delay(now, now - expected.min(turn_started));
+        self.record_delay(now, now - expected.min(cycle_started));
         let Some(grace) = &mut self.grace else {
             if self.is_requested {
                 self.schedule(0);
@@ -477,7 +477,7 @@ mod tests {
         assert!(probes.start_if_due(ms(40), 0));
         for now in 40..120 {
             probes.take_due(ms(now));
-            probes.end_turn();
+            probes.end_cycle();
             assert!(now > 80 || !probes.is_isolated(), "the answers are not due at {now} ms");
         }
         assert!(probes.is_isolated());

@@ -23,7 +23,7 @@ pub(crate) enum Timer {
     ObserverRequest(LinkId, u64),
     /// A seat has not answered a call of this node in time, so another seat is tried.
     TryAnotherSeat(CallId),
-    /// Watchers and listings get the next turn.
+    /// Watchers and listings get the next cycle.
     Watches,
     /// Leases are checked.
     CheckLeases,

@@ -1,4 +1,4 @@
-//! Spreads the work for many clients over turns of the runtime.
+//! Spreads the work for many clients over cycles of the runtime.
 //!
 //! One change can wake thousands of tasks. Tokio would run them all before the task that votes.
 
@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::oneshot;
 
-/// The bytes to send in one turn, which takes about a millisecond.
+/// The bytes to send in one cycle, which takes about a millisecond.
 const BUDGET: usize = 1 << 20;
 
 /// What a system call counts as, in bytes.
@@ -15,27 +15,27 @@ pub(in crate::http) const WRITE: usize = 16 << 10;
 
 /// A queue without permits, which a client that is no longer polled could keep from others.
 #[derive(Default)]
-pub(in crate::http) struct Pacer(Mutex<Turn>);
+pub(in crate::http) struct Pacer(Mutex<Cycle>);
 
 #[derive(Default)]
-struct Turn {
+struct Cycle {
     /// At least `BUDGET` while any client waits.
     spent: usize,
     waiting: VecDeque<(usize, oneshot::Sender<()>)>,
 }
 
 impl Pacer {
-    /// Waits for a turn in which to send this many bytes.
+    /// Waits for a cycle in which to send this many bytes.
     pub(in crate::http) async fn admit(self: &Arc<Self>, bytes: usize) {
         let admitted = {
-            let mut turn = self.turn();
-            if turn.spent < BUDGET {
-                turn.spent += WRITE + bytes;
+            let mut cycle = self.cycle();
+            if cycle.spent < BUDGET {
+                cycle.spent += WRITE + bytes;
                 return;
             }
             let (admit, admitted) = oneshot::channel();
-            turn.waiting.push_back((WRITE + bytes, admit));
-            if turn.waiting.len() == 1 {
+            cycle.waiting.push_back((WRITE + bytes, admit));
+            if cycle.waiting.len() == 1 {
                 tokio::spawn(Arc::clone(self).drain());
             }
             admitted
@@ -46,20 +46,20 @@ impl Pacer {
     async fn drain(self: Arc<Self>) {
         loop {
             tokio::task::yield_now().await;
-            let mut turn = self.turn();
-            turn.spent = 0;
-            while turn.spent < BUDGET
-                && let Some((cost, admit)) = turn.waiting.pop_front()
+            let mut cycle = self.cycle();
+            cycle.spent = 0;
+            while cycle.spent < BUDGET
+                && let Some((cost, admit)) = cycle.waiting.pop_front()
             {
-                turn.spent += admit.send(()).map_or(0, |()| cost);
+                cycle.spent += admit.send(()).map_or(0, |()| cost);
             }
-            if turn.waiting.is_empty() {
+            if cycle.waiting.is_empty() {
                 return;
             }
         }
     }
 
-    fn turn(&self) -> MutexGuard<'_, Turn> {
+    fn cycle(&self) -> MutexGuard<'_, Cycle> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,6 +1,6 @@
 //! A store's identity, and the batches that make its state durable.
 //!
-//! All rows are kept in memory, in [`Registers`]. The changes of one turn are written in one batch.
+//! All rows are kept in memory, in [`Registers`]. The changes of one cycle are written in one batch.
 
 use std::fmt::Display;
 use std::time::Duration;
