@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::ended::ENDED;
-use super::{Bucket, Error, Key, KeyId, KeyVersion, Lease, NodeId, RequestId, Value};
+use super::{Bucket, Error, Key, KeyId, KeyVersion, RequestId, Value};
 use crate::codec::{Hex, Quoted, Reader, Wire, decode, encode, wire_struct};
 
 /// The highest number in a lane, and the mask of the number in an ID.
@@ -12,9 +12,6 @@ const LAST: u128 = (1 << 48) - 1;
 
 /// The CBOR head of a lane's 10 bytes.
 const LANE_HEAD: u8 = 0x4a;
-
-/// The boot number of the leases that stand for receipts in queries. No node reaches it.
-const RECEIPT_BOOT: u64 = u64::MAX;
 
 /// Identifies a swap, so that it can be [retried](crate::Swap::retry_of) at any node.
 ///
@@ -57,11 +54,11 @@ impl SwapId {
         Self::first(self.lane())
     }
 
-    fn lane(self) -> [u8; 16] {
+    pub(crate) fn lane(self) -> [u8; 16] {
         (self.0 & !LAST).to_be_bytes()
     }
 
-    fn number(self) -> u64 {
+    pub(crate) fn number(self) -> u64 {
         (self.0 & LAST) as u64
     }
 
@@ -86,17 +83,7 @@ impl SwapId {
         Self::new(decode(row.is_in(ENDED).then(|| row.key())?).ok()?, decode(receipt.cbor()).ok()?)
     }
 
-    /// The lease that a query names to ask for the receipt, and that an acceptor flags if it has it.
-    pub(crate) fn lease(self) -> Lease {
-        Lease::Session { node: NodeId(self.lane()), boot: RECEIPT_BOOT, n: self.number() }
-    }
-
-    pub(crate) fn of_lease(lease: &Lease) -> Option<Self> {
-        let Lease::Session { node, boot: RECEIPT_BOOT, n } = *lease else { return None };
-        Self::new(node.0, n)
-    }
-
-    fn new(lane: [u8; 16], number: u64) -> Option<Self> {
+    pub(crate) fn new(lane: [u8; 16], number: u64) -> Option<Self> {
         let (lane, number) = (u128::from_be_bytes(lane), u128::from(number));
         (lane & LAST == 0 && number <= LAST).then_some(Self(lane | number))
     }

@@ -4,6 +4,7 @@
 
 mod announcement;
 mod failure;
+mod flags;
 mod frame;
 mod hello;
 mod items;
@@ -17,6 +18,7 @@ mod swap_kind;
 pub(crate) mod versions;
 
 pub(crate) use announcement::Announcement;
+pub(crate) use flags::Horizons;
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
 pub use hello::{Claim, Hello, Run};

@@ -24,3 +24,8 @@ impl SwapKind {
         if expected.revision == KEEPALIVE_REVISION { Self::Keepalive } else { Self::Plain }
     }
 }
+
+impl super::Outcome {
+    /// The answer "yes" to [`Op::Combine`](super::Op::Combine).
+    pub(crate) const MAY_COMBINE: Self = Self::Ended {};
+}

@@ -88,7 +88,7 @@ impl Replica {
             return;
         }
         if let Op::Combine {} = request.op {
-            return client::respond(&mut self.cx, request.origin, Outcome::Ended {});
+            return client::respond(&mut self.cx, request.origin, Outcome::MAY_COMBINE);
         }
         let Some(request) = self.handle_mail(request) else { return };
         let (cx, origin) = (&mut self.cx, request.origin);

@@ -8,8 +8,8 @@ use super::table::Table;
 use super::undecided::UndecidedVotes;
 use crate::paxos::{Acceptor, AcceptorState, Answer, QueryId};
 use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
-use crate::types::{Ballot, Bootstrap, Entry, Generation, Horizon, Lease, Register, Round, SwapId, Value};
-use crate::wire::{Message, Undecided};
+use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, Round, SwapId, Value};
+use crate::wire::{Horizons, Message, Undecided};
 
 /// What Prepare, Accept and Read have in common.
 pub(crate) struct Query {
@@ -201,19 +201,17 @@ impl AcceptorHandler<'_> {
     }
 
     /// The flagged leases among those that were asked for and those of the accepted entry. If a receipt was asked
-    /// for, the key's horizon comes last, after this store's own if that is lower.
+    /// for, the key's horizons follow.
     fn flagged(&self, register: &Register, asked: &[Lease], state: &AcceptorState) -> Vec<Lease> {
         let own = state.entry().map_or(&[][..], |entry| &entry.leases);
         let unasked = own.iter().filter(|lease| !asked.contains(lease));
         let mut flagged = self.table.records.flagged(self.cx.rules, asked.iter().chain(unasked));
         flagged.dedup();
         if asked.iter().any(|lease| SwapId::of_lease(lease).is_some())
-            && let Some(horizon) = self.table.records.horizon(register)
+            && let Some(merged) = self.table.records.horizon(register)
         {
-            flagged.extend(
-                self.table.records.own_horizon(&register.id).filter(|own| *own < horizon).map(Horizon::lease),
-            );
-            flagged.push(horizon.lease());
+            let own = self.table.records.own_horizon(&register.id).unwrap_or(merged);
+            Horizons { own, merged }.append_to(&mut flagged);
         }
         flagged
     }

@@ -19,7 +19,7 @@ use crate::transport::LinkId;
 use crate::types::{
     Entry, Generation, Horizon, KeyId, KeyVersion, Lease, Register, RequestId, Round, Seats, SwapId, Value,
 };
-use crate::wire::{Message, SwapKind, Turn};
+use crate::wire::{Horizons, Message, SwapKind, Turn};
 
 /// The operation that a request performs on a key.
 #[derive(Clone, Debug, Hash)]
@@ -326,7 +326,7 @@ impl Attempt {
 
     /// Marks the swaps whose receipts are among the leases that an acceptor has flagged, or within its horizon.
     pub(super) fn record_receipts(&mut self, flagged: &[Lease]) {
-        let horizon = flagged.last().and_then(Horizon::of_lease);
+        let horizon = Horizons::of_flags(flagged).map(|horizons| horizons.merged);
         for swap in self.swaps() {
             swap.is_forgotten |= horizon >= Some(Horizon(swap.expected.next()));
             if swap.missing_receipt().is_some_and(|receipt| flagged.contains(&receipt)) {

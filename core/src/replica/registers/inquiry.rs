@@ -24,7 +24,7 @@ use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, Event, Origin};
 use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, Seat, Seats, Span, page_of};
-use crate::wire::{Message, Outcome};
+use crate::wire::{Horizons, Message, Outcome};
 
 /// How often a question for all seats is repeated before a silent one counts as failed.
 const MAX_REPEATS: u8 = 3;
@@ -79,8 +79,9 @@ impl Pending {
         let (asked, written) = (sent.asked(), sent.entry.first_version_in(sent.generation));
         let Some(inquiry) = sent.inquiry.as_mut().filter(|inquiry| inquiry.query == query) else { return };
         inquiry.replied.insert(from);
-        // Each seat speaks only for itself here, and the first horizon is its own.
-        inquiry.is_forgotten |= flagged.iter().find_map(Horizon::of_lease) >= Some(Horizon(written));
+        // Each seat speaks only for itself here.
+        inquiry.is_forgotten |=
+            Horizons::of_flags(flagged).is_some_and(|horizons| horizons.own >= Horizon(written));
         for lease in asked.into_iter().filter(|lease| flagged.contains(lease)) {
             inquiry.is_flagged = true;
             if inquiry.question == Question::Leases {
