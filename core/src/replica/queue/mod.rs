@@ -13,6 +13,7 @@
 //! 4. A seat yields to another for a few round trips beyond the announced turn, and then forgets that place. It
 //!    does so too if it has no request of its own.
 
+mod backoff;
 mod line;
 mod losses;
 mod rivals;
@@ -25,6 +26,7 @@ use crate::transport::LinkId;
 use crate::types::{Entry, KeyId, KeyVersion, RequestId, SwapId};
 use crate::wire::{Arrival, SwapKind, Turn};
 
+pub(crate) use backoff::Collision;
 pub(crate) use line::Line;
 use losses::{Losses, Tries};
 pub(crate) use rivals::{Occupancy, Rivals};

@@ -24,7 +24,7 @@
 //! | [`ReplyHandler`] | Counts the acceptors' replies |
 //!
 //! [`inquiry`] settles the writes whose entries have ended. [`queueing`] is the only link to the policy that orders
-//! requests.
+//! requests. A review of agreement can also skip [`admission`], which enforces the quota, and [`standbys`].
 
 mod acceptor;
 mod admission;

@@ -16,7 +16,7 @@ use super::table::Table;
 use super::undecided::weight;
 use crate::paxos::{AcceptorState, QueryId, Step, Tally, Verdict};
 use crate::replica::peers::Electorate;
-use crate::replica::queue::Queues;
+use crate::replica::queue::{Collision, Queues};
 use crate::replica::runtime::{Context, Slot};
 use crate::types::{Ballot, Entry, Generation, KeyVersion, Lease, Register, Seat, Seats};
 use crate::wire::Message;
@@ -248,24 +248,17 @@ impl ReplyHandler<'_> {
         self.attempts.start(self.cx, slot, Stage::BackingOff, delay);
     }
 
-    /// A random time that grows with each try, so that duelling proposers separate.
     fn backoff(&mut self, slot: Slot) -> Duration {
         let cx = &mut *self.cx;
         let Some(attempt) = self.attempts.running(slot) else { return Duration::ZERO };
-        let mut limit = cx.settings.backoff.saturating_mul(2u32.pow(attempt.tries.min(6)));
-        if weight(&self.table.records, slot) > 1 {
-            // The rival's ballot takes about as long as this one did, which on a slow link is seconds.
-            let took = cx.now.saturating_sub(attempt.since);
-            limit = limit.max(took.min(cx.settings.retry_after.saturating_mul(8)).saturating_mul(4));
-        }
-        // An earlier try would outbid the rival, or find the same vote again. Its decision ends the wait.
+        let transfer = (weight(&self.table.records, slot) > 1).then(|| cx.now.saturating_sub(attempt.since));
         let has_rival = match attempt.stage {
             Stage::Proposing { .. } => cx.rules.rivals_get_a_round_trip(),
             Stage::Reading { .. } => false,
             _ => self.table.records.get(slot).is_some_and(|record| record.held().accepted().is_some()),
         };
-        let rival = if has_rival { cx.probes.round_trip() } else { Duration::ZERO };
-        cx.jitter(limit).saturating_add(rival.min(cx.settings.retry_after))
+        let (least, most) = Collision { tries: attempt.tries, transfer, has_rival }.backoff(cx).into_inner();
+        least.saturating_add(cx.jitter(most.saturating_sub(least)))
     }
 
     /// The number of reachable acceptors of a key, including this seat's.
