@@ -208,6 +208,7 @@ impl Task {
     fn next_try(&mut self, base: &Found, value: Value, request: RequestId) -> Op {
         let (id, expected, offered) =
             (self.register.id.clone(), base.version(), std::mem::take(&mut self.offered));
+        debug_assert!((1..=MAX_CALLS).contains(&self.members.len()), "each call needs a revision");
         let skipped = u16::try_from(self.members.len() - 1).unwrap_or(u16::MAX);
         if self.members.iter().any(|member| matches!(member.source, Source::Update(_))) {
             return Op::Update { id, expected, value, request, is_retry: false, skipped };
@@ -232,6 +233,7 @@ impl Task {
 
     /// Gives the calls the revisions up to that of `last`.
     fn share_win(&mut self, last: &Found, values: Vec<Value>) {
+        debug_assert_eq!(self.members.len(), values.len(), "calls regroup only after a loss");
         let (entry, later_calls) = (last.entry(), (0..values.len() as u64).rev());
         for ((member, value), later) in self.members.drain(..).zip(values).zip(later_calls) {
             let stamp =

@@ -221,6 +221,12 @@ impl Line {
                 || requests.is_empty(),
             "a request is held only for another, or until a time"
         );
+        debug_assert!(
+            !requests
+                .iter()
+                .any(|request| request.place().is_held && matches!(request.wish(key), Wish::Read)),
+            "reads are never held"
+        );
         let oldest = match first_swap {
             Some(swap) => Some(Announced::Swap(swap)),
             None => self.oldest_waiting(cx, key, requests),

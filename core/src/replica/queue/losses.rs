@@ -95,6 +95,7 @@ impl Losses {
             }
         }
         self.0.insert(loss.swap.first_of_lane(), loss);
+        debug_assert!(self.0.len() <= MAX_LANES, "clients that never return must not fill the memory");
     }
 
     pub(super) fn forget(&mut self, swap: SwapId) {
@@ -136,5 +137,33 @@ impl Losses {
         let took = [u32::try_from(time.as_millis()).ok()?, took[0]];
         (time < limit.saturating_add(round_trips(cx)))
             .then_some((loss.arrival, Tries { lost: lost.saturating_add(1), took, is_repeated: false }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::{Bucket, Generation, Key};
+
+    /// The tries of a swap that has lost and is sent again after `pause`, if it keeps its place.
+    fn repeat(tries: Tries, pause: Duration) -> Option<Tries> {
+        let (mut cx, mut losses) = (Context::for_tests(), Losses::default());
+        let key = KeyId::new(Bucket::default(), Key::new("key").unwrap());
+        let (swap, kind, expected) = (SwapId::first([1; 16]), SwapKind::Plain, KeyVersion::default());
+        let (told, arrival) = (expected.next(), Arrival { before: Generation(1), time: 1 });
+        losses.record(Loss { key: key.clone(), swap, kind, expected, told, at: cx.now, arrival, tries });
+        cx.now += pause;
+        losses.resume(&cx, &key, swap, kind, expected).map(|(_, tries)| tries)
+    }
+
+    #[test]
+    fn only_the_first_repeat_of_a_swap_keeps_its_place() {
+        let tries = repeat(Tries::default(), Duration::ZERO).unwrap();
+        assert!(repeat(tries, Duration::ZERO).is_none());
+    }
+
+    #[test]
+    fn a_late_repeat_of_a_swap_loses_its_place() {
+        assert!(repeat(Tries::default(), Duration::from_secs(10)).is_none());
     }
 }

@@ -36,6 +36,7 @@ pub(super) fn offer(cx: &Context, attempt: &mut Attempt, learned: &Entry) -> Opt
             offered += swap.skipped + 1;
         }
     }
+    debug_assert!(offered <= MAX_OFFERED, "the carrier must be able to skip them beside its own");
     (offered > 0).then_some((carrier, offered))
 }
 

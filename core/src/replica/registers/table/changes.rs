@@ -17,6 +17,7 @@ pub(super) struct Changes {
 impl Changes {
     /// Appends a key that is not in the list. Numbers must not decrease.
     pub(super) fn push(&mut self, number: u64, slot: Slot) {
+        debug_assert!(number >= self.highest, "a pull would miss this change");
         // A damaged store can repeat a number, and one number must not span two groups.
         if self.groups.last.len() >= GROUP && number > self.highest {
             let full = std::mem::replace(&mut self.groups.last, Vec::with_capacity(GROUP));

@@ -104,6 +104,11 @@ impl Table {
             if cx.rules.receipts_leave_a_horizon() {
                 self.raise_horizon(cx, Some(&id), Horizon(version));
             }
+            debug_assert!(
+                self.records.horizon_in(&Horizon::row(Some(&id))) >= Some(Horizon(version))
+                    || !cx.rules.receipts_leave_a_horizon(),
+                "a horizon covers each dropped receipt"
+            );
             let swap = SwapId::from(writer);
             if self.records.last_winner(&swap.plain_row()) <= Some(swap) {
                 self.discard(cx, &swap.plain_row());
