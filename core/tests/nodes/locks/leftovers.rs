@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
+use paxoskv_core::recipes::Lock;
 use paxoskv_core::recipes::delegated::RequestName;
 use paxoskv_core::{Cluster, Error, Settings};
 
@@ -76,8 +77,8 @@ fn the_slots_of_a_closed_barrier_keep_their_generations() {
     assert_eq!(tokens.iter().map(|token| token.0).max(), Some(1));
 }
 
-#[test]
-fn a_process_that_locks_once_leaves_nothing() {
+/// The growth for each process that joins, holds the lock that `request` describes, and leaves.
+fn growth_per_process(request: fn(&Cluster, u64) -> Lock) -> u64 {
     let cron_job = |world: &mut World, _: &Cluster, n: u64| {
         // The Goodbye overtakes the messages between seats, except at seat 1, which hears of it from the others first.
         world.network.intercept(|from, to, _| match (from.starts_with("seat"), to) {
@@ -90,13 +91,23 @@ fn a_process_that_locks_once_leaves_nothing() {
         let (node, driver) = process.dial((1..=3).map(|seat| format!("seat {seat}"))).build().unwrap();
         world.begin(driver);
         async move {
-            let guard = node.lock(n.to_string()).before_leaving().await.unwrap();
+            let guard = request(&node, n).before_leaving().await.unwrap();
             timer.sleep_micros(300_000).await;
             guard.release().await.unwrap();
             node.leave().await;
         }
     };
-    assert_eq!(growth(cron_job), 0);
+    growth(cron_job)
+}
+
+#[test]
+fn a_process_that_locks_once_leaves_nothing() {
+    assert_eq!(growth_per_process(|node, n| node.lock(n.to_string())), 0);
+}
+
+#[test]
+fn a_process_that_shares_a_known_lock_leaves_nothing() {
+    assert_eq!(growth_per_process(|node, _| node.lock("volume").shared()), 0);
 }
 
 #[test]
