@@ -15,7 +15,7 @@ fn path(name: &str) -> PathBuf {
     target().join("consumer").join(name)
 }
 
-/// The program of `docs/start/libp2p.md`, once [`build`] has built it.
+/// The program of `docs/start/libp2p.md`, once [`build_chat`] has built it.
 pub(crate) fn chat() -> PathBuf {
     path("target/debug/chat")
 }
@@ -44,11 +44,12 @@ pub(crate) fn build() -> Result<(), String> {
     if preserves_order(&read(&full.join("Cargo.lock"))?) {
         return Err("the default features enable serde_json/preserve_order in applications".into());
     }
-    build_chat(&source)
+    Ok(())
 }
 
 /// Builds the libp2p tutorial, in an application that has already locked its own `libp2p`.
-fn build_chat(source: &str) -> Result<(), String> {
+pub(crate) fn build_chat() -> Result<(), String> {
+    let source = git_source()?;
     let tutorial = read(&root().join("docs/start/libp2p.md"))?;
     let (from, to) = (root().join(SOURCE).join("chat"), path("chat"));
     let manifest = read(&from.join("Cargo.toml"))?;

@@ -26,6 +26,8 @@ pub enum Build {
     RustTabs,
     /// The native application outside the workspace.
     Consumer,
+    /// The application of the libp2p tutorial.
+    Chat,
     /// The binary of the last release without swaps.
     BeforeSwaps,
     /// Its npm package.
@@ -58,6 +60,7 @@ impl Build {
             Self::PreviousRooms => before::rooms(before::PREVIOUS),
             Self::RustTabs => rust_tabs::build(),
             Self::Consumer => consumer::build(),
+            Self::Chat => consumer::build_chat(),
             Self::Fuzz => fuzz::build(None).map(drop),
             Self::Lints => checks::lints(),
         }
@@ -89,6 +92,7 @@ const QUEUES: [&[Build]; 2] = [
         Build::Package,
         Build::OtherPackages,
         Build::Consumer,
+        Build::Chat,
         Build::PackageBeforeSwaps,
         Build::BeforeQueue,
         Build::PreviousRooms,

@@ -153,12 +153,17 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("browser/rust", Binaries::One(BROWSER), native::rust_tabs)
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(PREVIOUS)])
         .after(&[Build::Package, Build::OtherPackages, Build::RustTabs]),
+    Part::new("browser/more-firefox", Binaries::One(BROWSER), native::more_firefox)
+        .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(PREVIOUS)])
+        .after(&[Build::Package, Build::OtherPackages, Build::RustTabs])
+        .long(),
     Part::new("native/consumer", Binaries::None, |_| consumer::test())
         .needs(&[Commit("HEAD")])
         .after(&[Build::Consumer]),
     Part::new("browser/chat", Binaries::One(BROWSER), native::chat)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit("HEAD")])
-        .after(&[Build::Package, Build::Consumer]),
+        .after(&[Build::Package, Build::Chat])
+        .long(),
     Part::new("previous/types", Binaries::None, previous::types)
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM]), Commit(PREVIOUS)])
         .after(&[Build::Package])

@@ -59,6 +59,8 @@ const BEFORE_QUEUE: &str = "without_the_queue";
 const BEFORE_SWAPS: &str = "without_swaps";
 /// Filter for the browser tests that need the rooms of the previous release.
 const PREVIOUS_ROOMS: &str = "devices_of_two_releases";
+/// Filter for the Firefox variants of tests.
+const FIREFOX: &str = "::firefox::";
 /// Filter for the tests in WebKit.
 const WEBKIT: &str = "::webkit::";
 
@@ -224,18 +226,21 @@ pub(super) fn workerd(binaries: &[Binary], arguments: &[&str]) -> Result<(), Str
     run(test(binaries, BROWSER)?.arg(WORKERD).args(arguments))
 }
 
+/// The browser tests that match `filter`, without those that need an older release or have a part of their own.
+fn beside_releases(binaries: &[Binary], filter: &str) -> Result<Command, String> {
+    let mut tests = test(binaries, BROWSER)?;
+    let elsewhere = [WEBKIT, BEFORE_QUEUE, BEFORE_SWAPS, PREVIOUS_ROOMS];
+    tests.arg(filter).args(elsewhere.iter().flat_map(|test| ["--skip", test]));
+    Ok(tests)
+}
+
 pub(super) fn versions(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.args([
-        VERSIONS,
-        "--skip",
-        WEBKIT,
-        "--skip",
-        BEFORE_QUEUE,
-        "--skip",
-        BEFORE_SWAPS,
-        "--skip",
-        PREVIOUS_ROOMS,
-    ]))
+    run(beside_releases(binaries, VERSIONS)?.args(["--skip", FIREFOX]))
+}
+
+/// What [`versions`] and [`rust_tabs`] run in Chromium.
+pub(super) fn more_firefox(binaries: &[Binary]) -> Result<(), String> {
+    run(beside_releases(binaries, VERSIONS)?.args([RUST_TABS, "--skip", "::chromium::"]))
 }
 
 pub(super) fn previous_rooms(binaries: &[Binary]) -> Result<(), String> {
@@ -243,7 +248,7 @@ pub(super) fn previous_rooms(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn rust_tabs(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.args([RUST_TABS, "--skip", BEFORE_SWAPS]))
+    run(test(binaries, BROWSER)?.args([RUST_TABS, "--skip", BEFORE_SWAPS, "--skip", FIREFOX]))
 }
 
 pub(super) fn tabs_before_swaps(binaries: &[Binary]) -> Result<(), String> {
