@@ -285,6 +285,8 @@ export interface ConnectOptions {
    * `Map`, `Set` and typed arrays; any other stored item is read as `{ $cbor: "…" }`, with its bytes in hexadecimal.
    */
   typed?: boolean | undefined;
+  /** Refuses unknown, invalid and contradictory options with `InvalidArgument`. Otherwise some calls only warn. */
+  strict?: boolean | undefined;
   /** Makes open watches throw `Closed` after `leave()`, so that the code after their loops does not run. */
   throwOnLeave?: boolean | undefined;
 }

@@ -28,7 +28,7 @@ class Client {
   #socket;
 
   constructor(addresses, options) {
-    this.#nodes = new Nodes(addresses, read("connect", options));
+    this.#nodes = new Nodes(addresses, read("connect", options, options?.strict === true));
     this.#socket = new SharedSocket(this.#nodes);
   }
 
@@ -37,7 +37,7 @@ class Client {
   }
 
   async put(key, value, options) {
-    return put(this.#nodes, key, value, read("put", options));
+    return put(this.#nodes, key, value, read("put", options, this.#nodes.strict));
   }
 
   async set(key, value, options) {
@@ -53,11 +53,11 @@ class Client {
   }
 
   async get(key, options) {
-    return get(this.#nodes, key, read("get", options));
+    return get(this.#nodes, key, read("get", options, this.#nodes.strict));
   }
 
   async erase(key, options) {
-    return erase(this.#nodes, key, read("erase", options));
+    return erase(this.#nodes, key, read("erase", options, this.#nodes.strict));
   }
 
   async erasePrefix(prefix, options) {
@@ -65,21 +65,23 @@ class Client {
   }
 
   keys(prefix, options) {
-    return keys(this.#nodes, readPrefix(prefix), read("keys", options));
+    return keys(this.#nodes, readPrefix(prefix), read("keys", options, this.#nodes.strict));
   }
 
   watch(key, options) {
-    return new Watch(this.#nodes, this.#socket, { key: this.#nodes.codec.key(key) }, read("watch", options)).states;
+    const subject = { key: this.#nodes.codec.key(key) };
+    return new Watch(this.#nodes, this.#socket, subject, read("watch", options, this.#nodes.strict)).states;
   }
 
   watchPrefix(prefix, options) {
-    return new Watch(this.#nodes, this.#socket, { prefix: readPrefix(prefix) }, read("watchPrefix", options)).states;
+    const subject = { prefix: readPrefix(prefix) };
+    return new Watch(this.#nodes, this.#socket, subject, read("watchPrefix", options, this.#nodes.strict)).states;
   }
 
   async lock(name, options, task) {
     warnAllIgnored(task, "lock takes its options before the function");
     if (typeof options === "function") [options, task] = [{}, options];
-    return lock(this.#nodes, name, read("lock", options), task);
+    return lock(this.#nodes, name, read("lock", options, this.#nodes.strict), task);
   }
 
   election(name, options) {
@@ -104,7 +106,7 @@ class Client {
   }
 
   async status(options) {
-    return call(this.#nodes, { method: "GET", path: "/v1/status" }, read("status", options));
+    return call(this.#nodes, { method: "GET", path: "/v1/status" }, read("status", options, this.#nodes.strict));
   }
 
   leave(options) {

@@ -8,7 +8,7 @@ import { unlessAborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
 import { GRACE, PATIENCE, backoff, call, callOnce, hasTimeToRetry, needsCheck, returnLane, takeLane } from "./call.js";
 import { RETRY } from "./nodes.js";
-import { ignore } from "./options.js";
+import { complain, ignore } from "./options.js";
 import { HttpError, ignoreAbsent, invalid, query, time } from "./request.js";
 import { idOf } from "./session.js";
 import { POLL_PAUSE, waitOrPoll } from "./waiting.js";
@@ -107,7 +107,9 @@ function lifetimeOf({ until = Infinity, expiresIn = Infinity }) {
  */
 async function leases(nodes, { bucket = "", session, boundTo, boundToBucket }) {
   const isBound = boundTo !== undefined;
-  if (!isBound && boundToBucket !== undefined) warn("options.boundToBucket: has no effect without boundTo");
+  if (!isBound && boundToBucket !== undefined) {
+    complain(nodes.strict, "options.boundToBucket: has no effect without boundTo");
+  }
   return {
     session: session !== undefined && idOf(await session),
     bound_to: isBound && nodes.codec.key(boundTo),
@@ -127,7 +129,9 @@ export async function put(nodes, key, value, options, { set } = {}) {
   const { bucket, erasable } = options;
   let { mutable } = options;
   if (set && (mutable === false || erasable === false)) throw invalid("set always writes a mutable, erasable key");
-  if (mutable && erasable === false) mutable = ignore("mutable", "it cannot be used with erasable: false");
+  if (mutable && erasable === false) {
+    mutable = ignore(nodes.strict, "mutable", "it cannot be used with erasable: false");
+  }
   const request = { method: "PUT", path: pathOf(nodes, key), body: nodes.codec.value(value) };
   const lifetime = lifetimeOf(options);
   const parameters = { bucket, erasable, mutable, set, ttl: time(options.ttl), ...(await leases(nodes, options)) };

@@ -9,7 +9,7 @@ import { ATTEMPT, GRACE, LONGEST, PATIENCE, backoff, call, hasTimeToRetry, needs
 import { age, inClaimSession, inRenewedSession, releaseOwn } from "./claim_session.js";
 import { LONGEST_KEPT_ALIVE, sendKeptAlive } from "./keep_alive.js";
 import { RETRY } from "./nodes.js";
-import { ignore, lacking, read } from "./options.js";
+import { complain, ignore, lacking, read } from "./options.js";
 import { HttpError, either, ignoreAbsent, invalid, query, time, warnOfCallersInput } from "./request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./session.js";
 import { POLL_PAUSE, Place, waitOrPoll } from "./waiting.js";
@@ -236,16 +236,17 @@ async function acquire(nodes, claim, options) {
  * Drops the options of a lock that cannot take effect. Existing programs may pass them.
  *
  * @param {LockOptions} options
+ * @param {boolean} strict Whether to refuse them instead.
  * @returns {Promise<LockOptions>}
  */
-async function reconcile({ steal, session, ttl, ...rest }) {
-  if (steal && rest.ifAvailable) steal = ignore("steal", "it cannot be used with ifAvailable");
-  if (steal && rest.mode === "shared") steal = ignore("steal", 'it cannot be used with mode: "shared"');
-  if (rest.ifAvailable && rest.wait) warn("options.wait: has no effect with ifAvailable");
+async function reconcile({ steal, session, ttl, ...rest }, strict) {
+  if (steal && rest.ifAvailable) steal = ignore(strict, "steal", "it cannot be used with ifAvailable");
+  if (steal && rest.mode === "shared") steal = ignore(strict, "steal", 'it cannot be used with mode: "shared"');
+  if (rest.ifAvailable && rest.wait) complain(strict, "options.wait: has no effect with ifAvailable");
   if (session !== undefined && !TTL_SESSION.test(idOf(await session))) {
-    session = ignore("session", "expected a session with a TTL, from a cluster whose seats are all upgraded");
+    session = ignore(strict, "session", "expected a session with a TTL, from a cluster whose seats are all upgraded");
   }
-  if (session !== undefined && ttl !== undefined) ttl = ignore("ttl", "the session has its own");
+  if (session !== undefined && ttl !== undefined) ttl = ignore(strict, "ttl", "the session has its own");
   return { ...rest, steal, session, ttl };
 }
 
@@ -257,7 +258,7 @@ async function reconcile({ steal, session, ttl, ...rest }) {
  */
 export async function lock(nodes, name, options, task) {
   if (typeof task !== "function") throw invalid("lock expects a function to call while the lock is held");
-  options = await reconcile(options);
+  options = await reconcile(options, nodes.strict);
   const { mode = "exclusive", ifAvailable } = options;
   const claim = claimOf("locks", name);
   const acquired = await acquire(nodes, claim, options).catch((error) => {

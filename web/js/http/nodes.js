@@ -54,14 +54,15 @@ export class Nodes {
 
   /**
    * @param {readonly string[]} addresses
-   * @param {{ pass?: string, typed?: boolean, throwOnLeave?: boolean }} options
+   * @param {{ pass?: string, typed?: boolean, throwOnLeave?: boolean, strict?: boolean }} options
    */
-  constructor(addresses, { pass, typed = false, throwOnLeave = false }) {
+  constructor(addresses, { pass, typed = false, throwOnLeave = false, strict = false }) {
     this.#addresses = addresses.map((address) => address.replace(/\/$/, ""));
     this.#contacts = addresses.map(() => new Contact());
     this.pass = pass?.trim();
     this.#headers = this.pass ? { authorization: `Bearer ${this.pass}` } : {};
     this.throwOnLeave = throwOnLeave;
+    this.strict = strict;
     this.codec = new Codec(typed);
     this.identity = new Identity(addresses.length === 1);
   }

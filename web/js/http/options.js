@@ -12,7 +12,7 @@ import { HttpError, invalid } from "./request.js";
  *   Record<"timeout" | "wait" | "ttl" | "expiresIn" | "from", number> &
  *   Record<"until", number | Date> &
  *   Record<"erasable" | "mutable" | "ifAvailable" | "steal" | "typed" | "throwOnLeave", boolean> &
- *   Record<"consistent" | "local", boolean> &
+ *   Record<"consistent" | "local" | "strict", boolean> &
  *   Record<"bucket" | "boundToBucket" | "by" | "pass", string> &
  *   Record<"session" | "boundTo" | "ifVersion", unknown> &
  *   { mode: "exclusive" | "shared", signal: AbortSignal, onQuorum: (hasQuorum: boolean) => void, onReset: () => void }
@@ -27,7 +27,7 @@ const WRITE = `${LEASES} erasable mutable ${KEY}`;
 const HOLD = `ttl session wait steal ${TIMED}`;
 
 const OPTIONS = {
-  connect: "pass typed throwOnLeave",
+  connect: "pass typed throwOnLeave strict",
   put: WRITE,
   set: `ttl ${WRITE}`,
   get: `wait local ${KEY}`,
@@ -55,7 +55,7 @@ const OPTIONS = {
  * @type {Record<string, string[]>}
  */
 const LENIENT = {
-  connect: ["typed"],
+  connect: ["typed", "strict"],
   put: ["expiresIn", "boundToBucket", "mutable"],
   get: ["local"],
   erase: [],
@@ -67,10 +67,23 @@ const LENIENT = {
 };
 
 /**
+ * Reports an option that cannot take effect as given.
+ *
+ * @param {boolean} strict Whether to throw instead of warning.
+ * @param {string} text
+ */
+export function complain(strict, text) {
+  if (strict) throw invalid(text);
+  warn(text);
+}
+
+/**
+ * @param {boolean} strict
  * @param {string} name
  * @param {string} why
  */
-export const ignore = (name, why) => void warn(`options.${name} is ignored: ${why}`);
+export const ignore = (strict, name, why) =>
+  void complain(strict, `options.${name}${strict ? "" : " is ignored"}: ${why}`);
 
 /** @param {unknown} value */
 const wellFormed = (value) => String(value).replace(/\p{Surrogate}/gu, "\ufffd");
@@ -98,6 +111,7 @@ const KINDS = {
   ifAvailable: FLAG,
   steal: FLAG,
   typed: FLAG,
+  strict: FLAG,
   throwOnLeave: FLAG,
   bucket: TEXT,
   boundToBucket: TEXT,
@@ -126,15 +140,13 @@ function inMilliseconds(name, value) {
  *
  * @param {keyof typeof OPTIONS} method
  * @param {any} given
+ * @param {boolean} strict Whether the lenient methods also refuse what is wrong.
  * @returns {Options}
  */
-export function read(method, given) {
-  const complain = (/** @type {string} */ text) => {
-    if (!LENIENT[method]) throw invalid(text);
-    warn(text);
-  };
+export function read(method, given, strict = false) {
+  const refuses = strict || !LENIENT[method];
   if (typeof (given ??= {}) !== "object") {
-    complain(`options of ${method}: expected an object`);
+    complain(refuses, `options of ${method}: expected an object`);
     return {};
   }
   const known = OPTIONS[method].split(" ");
@@ -142,7 +154,7 @@ export function read(method, given) {
     if (["storage", "links"].includes(name) && typeof given[name] === "function") {
       throw invalid(`options.${name}: an HTTP client is not a member of the cluster; use join from "paxoskv"`);
     }
-    complain(`options.${name}: not an option of ${method}; expected one of ${known.join(", ")}`);
+    complain(refuses, `options.${name}: not an option of ${method}; expected one of ${known.join(", ")}`);
   }
   /** @type {Record<string, unknown>} */
   const options = {};
@@ -154,11 +166,11 @@ export function read(method, given) {
     const [checked, expected] = [kind[1](value), `options.${name}: expected ${kind[0]}`];
     const isUnsetSignal = name === "signal" && !value && method.startsWith("watch");
     if (checked !== value && (LENIENT[method]?.includes(name) || isUnsetSignal)) {
-      ignore(name, `expected ${kind[0]}`);
+      ignore(strict, name, `expected ${kind[0]}`);
       continue;
     }
     if (checked === undefined) throw invalid(expected);
-    if (checked !== null && checked !== value && name !== "wait") complain(expected);
+    if (checked !== null && checked !== value && name !== "wait") complain(refuses, expected);
     options[name] = checked ?? undefined;
   }
   return options;

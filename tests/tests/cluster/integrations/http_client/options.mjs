@@ -58,6 +58,25 @@ async function unknownOptions() {
   assertWarned(/ttl: lowered/);
 }
 
+async function strictClient() {
+  const strict = connect(urls, { strict: true });
+  const refusal = (options) => ({ code: "InvalidArgument", message: RegExp(`options.${Object.keys(options)[0]}:`) });
+  const puts = [{ ttl: LONG }, { expiresIn: "soon" }, { mutable: true, erasable: false }, { boundToBucket: "b" }];
+  for (const options of puts) await assert.rejects(strict.put("strict", 1, options), refusal(options));
+  assert.equal(await strict.get("strict"), undefined);
+  for (const options of [{ mode: "read" }, { steal: true, ifAvailable: true }, { session: "none" }]) {
+    await assert.rejects(strict.lock("strict", options, assert.fail), refusal(options));
+  }
+  const typo = { typo: 1 };
+  for (const method of ["get", "erase", "keys", "watch", "watchPrefix"]) {
+    await assert.rejects(async () => strict[method]("strict", typo), refusal(typo));
+  }
+  assert.throws(() => connect(urls, { ...typo, strict: true }), refusal(typo));
+  assert((await strict.put("strict", 1, { expiresIn: "10m" })).won);
+  assert(await strict.lock("strict", { ttl: LONG }, Boolean));
+  assert.deepEqual(warnings, []);
+}
+
 /** The previous release ignores these options, so the calls must succeed. */
 async function invalidOptions() {
   const session = await client.openSession({ ttl: LONG });
@@ -193,6 +212,6 @@ async function timeouts() {
 export async function options() {
   await nullBucket();
   for (const check of [leases, unknownOptions, names, values, locks, disposal, longWaits, timeouts]) await check();
-  for (const check of [invalidOptions, misplacedOptions]) await check();
+  for (const check of [invalidOptions, misplacedOptions, strictClient]) await check();
   assert.deepEqual(warnings, []);
 }
