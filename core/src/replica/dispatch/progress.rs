@@ -46,9 +46,7 @@ impl Replica {
 
     /// Under load, pulls the other voters' changes without waiting for their pings.
     pub(super) fn keep_up(&mut self) {
-        if self.stopped.is_some()
-            || !self.catch_up.take_early_pull(&self.cx, self.registers.table.journal.last_change())
-        {
+        if self.stopped.is_some() || !self.catch_up.take_early_pull(&self.cx, &mut self.registers.table) {
             return;
         }
         for (_, link) in self.peers.electorate().voters() {

@@ -5,7 +5,7 @@
 //! it in one case: a restarted home seat must catch up before it uses round 0 (`round_zero`). In all other cases a seat
 //! asks a quorum for what it has not learned.
 //!
-//! Numbers are announced once durable, and never reused. A busy seat also pulls after every 512 changes of its own,
+//! Numbers are announced once durable, and never reused. A busy seat also pulls whenever 512 of its keys have changed,
 //! so that no long list delays its requests.
 //!
 //! A key that changes moves to a later page, so a seat has caught up only at the end of the list. Pages wait for
@@ -22,11 +22,12 @@ use crate::transport::LinkId;
 use crate::types::{Register, StoreId};
 use crate::wire::{Claim, Decision, Message};
 
-/// A seat also pulls after this many changes of its own. The list of a whole ping interval would delay requests, and
-/// its keys would have left the CPU's cache. A shorter one would name a busy key and its receipt for each swap.
-const PULL_EVERY: u64 = 512;
+/// A seat also pulls once this many different keys have changed, which is about the length of the list that it gets.
+/// The list of a whole ping interval could delay requests, and its keys would have left the CPU's cache.
+const PULL_EVERY: usize = 512;
 
-/// How long a seat counts as under load after such a pull.
+/// After this many changes, a seat counts as under load for [`LOADED_FOR`].
+const LOADED_AFTER: u64 = 512;
 const LOADED_FOR: Duration = Duration::from_secs(2);
 
 /// See the [module](self).
@@ -37,8 +38,8 @@ pub(crate) struct CatchUp {
     /// For each other store, the change number that this seat has caught up to since it started. Only the last page of
     /// a list counts: before that, a key may have changed again and moved to a later page.
     caught_up: Map<StoreId, u64>,
-    /// This seat's own change number at its last early pull.
-    pulled_at: u64,
+    /// This seat's own change number when `loaded_until` was set.
+    loaded_at: u64,
     loaded_until: Duration,
     /// Until this store has a copy: for each voter, a change number by which it had all of the cluster's data.
     #[cfg(feature = "rooms")]
@@ -107,13 +108,13 @@ impl Pull {
 }
 
 impl CatchUp {
-    /// Returns true once for every [`PULL_EVERY`] changes of this seat.
-    pub(crate) fn take_early_pull(&mut self, cx: &Context, last_change: u64) -> bool {
-        let is_due = last_change - self.pulled_at >= PULL_EVERY;
-        if is_due {
-            (self.pulled_at, self.loaded_until) = (last_change, cx.after(LOADED_FOR));
+    /// Tracks this seat's load, and returns true once for every [`PULL_EVERY`] changed keys.
+    pub(crate) fn take_early_pull(&mut self, cx: &Context, table: &mut Table) -> bool {
+        let last_change = table.journal.last_change();
+        if last_change - self.loaded_at >= LOADED_AFTER {
+            (self.loaded_at, self.loaded_until) = (last_change, cx.after(LOADED_FOR));
         }
-        is_due
+        table.journal.take_changed_keys(PULL_EVERY)
     }
 
     pub(crate) fn is_loaded(&self, now: Duration) -> bool {

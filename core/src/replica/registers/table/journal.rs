@@ -34,6 +34,9 @@ pub(crate) struct Journal {
     last: u64,
     /// The last change that is in a batch. After a crash, later numbers may be given to other changes.
     batched: u64,
+    /// The number of different keys that have changed since change number `counted_after`.
+    changed_keys: usize,
+    counted_after: u64,
     /// The records that are not clean, each once.
     dirty: Vec<Slot>,
     is_urgent: bool,
@@ -47,15 +50,25 @@ impl Journal {
     /// Continues the numbering after a change that is on disk. Its row may have been deleted.
     pub(crate) fn load_last_change(&mut self, last: u64) {
         self.last = self.last.max(last);
-        self.batched = self.last;
+        (self.batched, self.counted_after) = (self.last, self.last);
     }
 
     /// Gives a change of a key's state the next number.
     pub(super) fn record_change(&mut self, records: &mut Records, slot: Slot) {
         self.last = self.last.saturating_add(1);
+        self.changed_keys += usize::from(records.change_of(slot) <= self.counted_after);
         records.set_change(slot, self.last);
         records.changed.push(slot);
         self.mark(records, slot, Dirty::Lazy);
+    }
+
+    /// Returns true, and restarts the count, once at least this many different keys have changed.
+    pub(crate) fn take_changed_keys(&mut self, least: usize) -> bool {
+        let is_reached = self.changed_keys >= least;
+        if is_reached {
+            (self.changed_keys, self.counted_after) = (0, self.last);
+        }
+        is_reached
     }
 
     pub(super) fn mark(&mut self, records: &mut Records, slot: Slot, dirty: Dirty) {

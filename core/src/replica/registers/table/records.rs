@@ -167,7 +167,7 @@ impl Records {
         all.last().map_or(0, |(number, _)| *number)
     }
 
-    fn change_of(&self, slot: Slot) -> u64 {
+    pub(super) fn change_of(&self, slot: Slot) -> u64 {
         self.get(slot).map_or(0, |record| record.change)
     }
 
