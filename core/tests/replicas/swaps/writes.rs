@@ -182,3 +182,19 @@ fn a_repeated_frame_does_not_run_a_mutable_put_that_may_have_been_refused() {
     let sent = sent_by(&mut world, 2, |world| world.frame(4, 2, frame));
     assert!(matches!(*sent, [Message::Response { outcome: Outcome::Moved { .. }, .. }]), "{sent:?}");
 }
+
+#[test]
+fn swaps_of_one_key_start_no_early_pulls() {
+    let mut world = with_key(World::default());
+    world.log = Some(Vec::new());
+    let mut id = SwapId::first([1; 16]);
+    for revision in 0..1_000 {
+        let mut op = swap(revision, 1);
+        if let Op::Swap { request, .. } = &mut op {
+            (*request, id) = (id.into(), id.next());
+        }
+        let call = world.call(1, op, None);
+        assert!(world.has_won(call));
+    }
+    assert!(!world.log.iter().flatten().any(|(_, message)| matches!(message, Message::Pull { .. })));
+}
