@@ -9,7 +9,7 @@ import { erase, erasePrefix, get, put, swap, update } from "./keys.js";
 import { keys } from "./listing.js";
 import { election, lock } from "./locks.js";
 import { Nodes } from "./nodes.js";
-import { lacking, read, readPrefix } from "./options.js";
+import { lacking, misplaced, read, readPrefix } from "./options.js";
 import { invalid } from "./request.js";
 import { end, idOf, open, renew, resume } from "./session.js";
 import { SharedSocket } from "./socket.js";
@@ -79,13 +79,13 @@ class Client {
   }
 
   async lock(name, options, task) {
-    warnAllIgnored(task, "lock takes its options before the function");
+    misplaced(this.#nodes.strict, task, "lock takes its options before the function");
     if (typeof options === "function") [options, task] = [{}, options];
     return lock(this.#nodes, name, read("lock", options, this.#nodes.strict), task);
   }
 
   election(name, options) {
-    warnAllIgnored(options, "pass it to campaign");
+    misplaced(this.#nodes.strict, options, "pass it to campaign");
     return election(this.#nodes, name);
   }
 

@@ -1,5 +1,6 @@
 // The options of "paxoskv/http", and its refusal of methods that only members of a cluster have.
 
+import { warnAllIgnored } from "../common/ignored.js";
 import { isA } from "../common/realms.js";
 import { warn } from "../common/warn.js";
 import { parseDuration } from "./durations.js";
@@ -84,6 +85,18 @@ export function complain(strict, text) {
  */
 export const ignore = (strict, name, why) =>
   void complain(strict, `options.${name}${strict ? "" : " is ignored"}: ${why}`);
+
+/**
+ * Reports options in an argument that takes none.
+ *
+ * @param {boolean} strict
+ * @param {any} given
+ * @param {string} why
+ */
+export function misplaced(strict, given, why) {
+  if (!strict || typeof given !== "object") return warnAllIgnored(given, why);
+  for (const name of Object.keys(given ?? {})) if (given[name] !== undefined) ignore(strict, name, why);
+}
 
 /** @param {unknown} value */
 const wellFormed = (value) => String(value).replace(/\p{Surrogate}/gu, "\ufffd");

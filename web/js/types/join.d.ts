@@ -118,7 +118,7 @@ export function join(name: string, options?: JoinOptions): Promise<Cluster>;
  * do what the pass says. It asks the node at the address `http`, or else the one that the page comes from.
  */
 export function join(
-  options: { ticket: `pass1.${string}`; http?: string } & Pick<JoinOptions, "throwOnLeave">,
+  options: { ticket: `pass1.${string}`; http?: string; strict?: boolean } & Pick<JoinOptions, "throwOnLeave">,
 ): Promise<import("../http.js").Client>;
 
 /**

@@ -71,6 +71,8 @@ async function strictClient() {
   for (const method of ["get", "erase", "keys", "watch", "watchPrefix"]) {
     await assert.rejects(async () => strict[method]("strict", typo), refusal(typo));
   }
+  await assert.rejects(strict.lock("strict", assert.fail, typo), refusal(typo));
+  assert.throws(() => strict.election("strict", typo), refusal(typo));
   assert.throws(() => connect(urls, { ...typo, strict: true }), refusal(typo));
   assert((await strict.put("strict", 1, { expiresIn: "10m" })).won);
   assert(await strict.lock("strict", { ttl: LONG }, Boolean));
