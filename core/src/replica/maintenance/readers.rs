@@ -22,7 +22,7 @@ const MAX_IDLE_BYTES: usize = 4 << 20;
 /// Together, several backups may add half of the store's size to it, or this many bytes if that is more.
 const MIN_BUDGET: u64 = 16 << 20;
 
-/// The most records that are visited in one turn. Long runs of them may be internal, or newer than the backup.
+/// The most records that are visited in one cycle. Long runs of them may be internal, or newer than the backup.
 const MAX_VISITED: usize = 4_096;
 
 /// See the [module](self).

@@ -91,7 +91,7 @@ impl LearnerHandler<'_> {
     }
 
     /// Merges another store's receipts and pages of ended leases into this store's. Returns false if it has stopped
-    /// early, because they end too many leases for one turn.
+    /// early, because they end too many leases for one cycle.
     pub(crate) fn merge_ended(&mut self, pages: &[EndedLeases]) -> bool {
         let (mut open_ends, ended_before) = (None, self.cx.counters.ended);
         for EndedLeases { page, places } in pages {
