@@ -217,7 +217,10 @@ fn is_relevant(rule: &str, plan: &Plan) -> bool {
 /// The first schedule that fails without the rule. It has to pass with it.
 fn first_find(rule: &str) -> Option<(u64, String)> {
     let rules = sim::broken(rule).unwrap_or_else(|why| panic!("{why}"));
-    let mut seeds = (0..SEEDS).map(|n| kind(rule) + n).filter(|seed| is_relevant(rule, &Plan::new(*seed)));
+    // Without this rule, schedule 38 fails only after retries that take a minute of CPU time.
+    let first = if rule == "match_requests" { 39 } else { 0 };
+    let mut seeds =
+        (first..SEEDS).map(|n| kind(rule) + n).filter(|seed| is_relevant(rule, &Plan::new(*seed)));
     let (seed, what) = seeds.find_map(|seed| sim::run(seed, rules).err().map(|what| (seed, what)))?;
     sim::run(seed, Rules::default()).unwrap_or_else(|what| panic!("fails with all rules, too: {what}"));
     Some((seed - kind(rule), what))
