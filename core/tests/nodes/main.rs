@@ -15,7 +15,6 @@ mod compaction;
 mod contention;
 mod disks;
 mod fairness;
-mod identified_swaps;
 #[cfg(not(target_family = "wasm"))]
 mod keys;
 mod leases;
@@ -33,6 +32,7 @@ mod recipes;
 mod restore;
 #[cfg(not(target_family = "wasm"))]
 mod shared_watches;
+mod shares;
 mod sleep;
 mod sliding;
 mod survey;

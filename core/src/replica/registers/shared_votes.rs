@@ -18,10 +18,15 @@ use crate::replica::runtime::{Context, Event, Sender, Slot};
 use crate::types::{KeyId, Register, Seat};
 use crate::wire::Message;
 
-/// Asks all acceptors to send their votes to the attempt's distant forwarders. Call this after sending the Accept.
+/// Asks all acceptors to send their votes to the attempt's forwarders. Call this after sending the Accept.
+///
+/// That is worth the messages if a forwarder is distant, or if swaps wait here. Those would otherwise get two turns
+/// before the forwarder has learned of its win and queued again.
 pub(super) fn request(cx: &mut Context, electorate: &Electorate, id: &KeyId, attempt: &Attempt) {
+    let has_waiters =
+        || attempt.pending.iter().any(|pending| pending.place.is_held() && pending.swap().is_some());
     for &(to, link) in electorate.voters() {
-        if attempt.forwarders.contains(to) && cx.probes.is_distant(link) {
+        if attempt.forwarders.contains(to) && (cx.probes.is_distant(link) || has_waiters()) {
             let register = Register { id: id.clone(), generation: attempt.generation };
             let message = Message::ShareVote { register, to };
             cx.outbox.send(electorate.voter_links(), &message);

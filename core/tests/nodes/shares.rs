@@ -1,0 +1,56 @@
+//! Clients that keep writing one key get equal shares.
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::time::Duration;
+
+use paxoskv_core::SwapId;
+
+use crate::virtual_time::{World, test};
+
+/// HTTP clients choose their IDs.
+#[test]
+fn loops_of_swaps_with_ids_get_equal_shares() {
+    let mut world = World::with_delay(Duration::from_millis(1));
+    let seats = [1, 2, 3].map(|seat| world.seat(seat));
+    let first = world.run(seats[0].set("counter", &0)).unwrap().version();
+    world.pass(Duration::from_secs(3));
+    let shares: [Rc<Cell<u32>>; 9] = Default::default();
+    for (lane, (seat, share)) in (1..).zip(seats.into_iter().cycle().zip(shares.clone())) {
+        world.begin(async move {
+            let (mut id, mut version) = (SwapId::first([lane; 16]), first);
+            while let Ok(Some(chosen)) = seat.swap("counter", version, &1).id(id).await {
+                share.set(share.get() + u32::from(chosen.won()));
+                (id, version) = (id.next(), chosen.version());
+            }
+        });
+    }
+    world.pass(Duration::from_secs(2));
+    let shares = shares.map(|share| share.get());
+    assert!(shares.iter().all(|own| shares.iter().all(|other| 2 * own > *other)), "{shares:?}");
+}
+
+/// The home seat learns each decision first. Two of the three pairs include it.
+#[test]
+fn the_home_seat_and_another_get_similar_shares_of_sets() {
+    for pair in [[0, 1], [0, 2], [1, 2]] {
+        let mut world = World::with_delay(Duration::ZERO);
+        let mut delays = std::iter::successors(Some(1), |delay| Some(delay * 75 % 2_003));
+        world.network.intercept(move |_, _, _| Duration::from_micros(delays.next().unwrap()));
+        let seats = [1, 2, 3].map(|seat| world.seat(seat));
+        world.pass(Duration::from_secs(3));
+        let shares = pair.map(|at| {
+            let (seat, share) = (seats[at].clone(), Rc::new(Cell::new(0)));
+            let own = share.clone();
+            world.begin(async move {
+                while seat.set("key", &1).await.is_ok() {
+                    own.set(own.get() + 1);
+                }
+            });
+            share
+        });
+        world.pass(Duration::from_secs(2));
+        let [one, other] = shares.map(|share| share.get());
+        assert!(5 * one > 4 * other && 5 * other > 4 * one, "{pair:?}: {one} and {other}");
+    }
+}
