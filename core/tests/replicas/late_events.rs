@@ -113,3 +113,20 @@ fn an_ended_entry_in_the_last_generation_does_not_hang_the_node() {
     world.frame(2, 1, write_frame(&messages));
     assert!(world.status(1).quorum);
 }
+
+/// That peer has the `Hello` of the old epoch, and would ignore this seat's queries until the next one.
+#[test]
+fn a_new_epoch_is_announced_to_a_peer_whose_hello_is_late() {
+    let mut world = World::new();
+    world.kill(3);
+    let next = NextRoster::resized(&world.status(1), 3);
+    assert!(world.change_roster(1, &next));
+    world.start(3);
+    world.arrives = Some(|from, to, _| (from, to) != (2, 3));
+    world.link(2, 3);
+    world.log = Some(Vec::new());
+    world.link(1, 3);
+    let is_new =
+        |sent: &&(u8, Message)| matches!(sent, (3, Message::Hello { hello }) if hello.epoch == Epoch(1));
+    assert_eq!(world.log.iter().flatten().filter(is_new).count(), 2, "one for each link");
+}

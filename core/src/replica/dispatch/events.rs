@@ -146,7 +146,8 @@ impl Replica {
         self.compaction.start_epoch(cx);
         // The deferred proposals are of the previous epoch.
         drop(self.pause.end(&mut self.registers));
-        for link in self.peers.greeted_links() {
+        // A peer whose own Hello is still on its way has also been told the old epoch.
+        for link in self.peers.links() {
             self.peers.send_hello(cx, &self.membership, link);
         }
         self.transfer_handler().seal();
