@@ -2,6 +2,8 @@
 
 use std::cell::Cell;
 use std::rc::Rc;
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use paxoskv_core::SwapId;
@@ -52,5 +54,34 @@ fn the_home_seat_and_another_get_similar_shares_of_sets() {
         world.pass(Duration::from_secs(2));
         let [one, other] = shares.map(|share| share.get());
         assert!(5 * one > 4 * other && 5 * other > 4 * one, "{pair:?}: {one} and {other}");
+    }
+}
+
+/// A seat must not hear that a rival has left the queue before it knows what that rival wrote.
+#[test]
+fn an_update_gets_its_turn_with_the_current_value() {
+    for order in [[0, 1, 2], [0, 2, 1]] {
+        let mut world = World::with_delay(Duration::from_millis(1));
+        let seats = [1, 2, 3].map(|seat| world.seat(seat));
+        world.pass(Duration::from_secs(3));
+        let [runs, wins]: [Rc<Cell<u32>>; 2] = Default::default();
+        for at in order {
+            let (seat, runs, wins) = (seats[at].clone(), runs.clone(), wins.clone());
+            world.begin(async move {
+                let calls = AtomicU32::new(0);
+                let change = |old: Option<u32>| {
+                    calls.fetch_add(1, Relaxed);
+                    old.unwrap_or(0) + 1
+                };
+                while seat.update("key", change).await.is_ok() {
+                    runs.set(runs.get() + calls.swap(0, Relaxed));
+                    wins.set(wins.get() + 1);
+                }
+            });
+            world.pass(Duration::from_millis(21));
+        }
+        world.pass(Duration::from_secs(2));
+        // The first try of each call has an old value.
+        assert!(10 * runs.get() < 21 * wins.get(), "{runs:?} runs for {wins:?} updates");
     }
 }

@@ -160,6 +160,11 @@ impl Rivals {
         }
     }
 
+    /// The number of other seats that have a place at a key.
+    pub(crate) fn count(&self, id: &KeyId) -> usize {
+        self.by_key.get(id).map_or(0, Vec::len)
+    }
+
     /// The latest time among a key's places, or `None` if it has none. Drops those that have won or lost their link.
     pub(super) fn latest(&mut self, cx: &Context, electorate: &Electorate, key: KeyState<'_>) -> Option<u64> {
         self.by_key.get(key.id)?;

@@ -358,7 +358,7 @@ impl ProposerHandler<'_> {
         );
         broadcast(self.cx, self.electorate, Message::Accept { query, register, ballot, entry });
         if let Some((attempt, id)) = self.attempts.running(slot).zip(self.records.id(slot)) {
-            shared_votes::request(self.cx, self.electorate, id, attempt);
+            shared_votes::request(self.cx, self.electorate, &self.queues.rivals, id, attempt);
         }
     }
 
