@@ -219,7 +219,10 @@ impl World {
     /// The operator asks a node for the change, again and again until it is done.
     pub(super) fn change_roster(&mut self) -> Result<(), String> {
         let Some(Change { goal, epoch, .. }) = self.change else { return Ok(()) };
-        self.after(400_000, Event::ChangeRoster);
+        // Compactions can have the same period, and then win every time. `Cluster::resize` retries at once instead.
+        let is_overdue = self.now > self.plan.faulty + 10_000_000;
+        let pause = if is_overdue { self.dice.between(200_000, 400_000) } else { 400_000 };
+        self.after(pause, Event::ChangeRoster);
         // An observer does not know which stores there are, unless it asks.
         let knows = |host: &usize| self.hosts[*host].seat.is_some() && self.has_quorum(*host);
         let up: Vec<usize> = (0..self.hosts.len()).filter(knows).collect();
