@@ -127,6 +127,7 @@ fn what_is_done_most_takes_no_more_instructions_than_it_did() {
     let per_one = |what: &str| count(what, 24).saturating_sub(count(what, 8)) / (16 * AT_A_TIME);
     for (what, limit) in LIMITS {
         let counted = per_one(what);
+        println!("{what}: {counted} instructions");
         assert!(counted <= limit, "{what}: {counted} instructions, limit {limit} (with `cargo xtask test`)");
     }
 }

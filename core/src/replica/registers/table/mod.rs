@@ -379,7 +379,6 @@ impl Table {
         let dirty = self.journal.start_batch();
         writes.puts.reserve(dirty.len());
         let (floor, mut has_discarded) = (self.records.floor, false);
-        let mut buffer = Writer::with_room(512);
         for slot in dirty {
             if let Some(record) = self.records.get(slot).filter(|_| self.has_expired_value(slot)) {
                 self.vacate(slot, self.records.next_generation(&record.id, record.held.generation()));
@@ -396,7 +395,7 @@ impl Table {
                 writes.removes.push(encode(&record.id));
                 self.records.close(slot);
             } else if rules.persist_ends() || !is_page(&record.id) {
-                writes.puts.push(encode_row(record, &mut buffer));
+                writes.puts.push(encode_row(record));
             }
         }
         if has_discarded {
@@ -405,13 +404,18 @@ impl Table {
     }
 }
 
-/// Encodes a record as a [`Row`]. Its size is not known in advance, so all rows of a batch share the buffer `row`.
-fn encode_row(record: &mut KeyRecord, row: &mut Writer) -> Record {
-    row.clear();
+/// Encodes a record as a [`Row`], into a buffer that rarely has to grow.
+fn encode_row(record: &mut KeyRecord) -> Record {
+    // A mutable key's row can have two entries, each with a stamp and a latch.
+    let size = |entry: &Entry| match entry.stamp() {
+        Some(_) => 2 * (entry.value.cbor().len() + 64),
+        None => entry.value.cbor().len(),
+    };
+    let mut row = Writer::with_room(record.held.entry().map_or(0, size) + 64);
     row.array(2);
-    record.held.change(|acceptor| acceptor.write(row)); // Unlike `to_acceptor`, this clones no entry.
+    record.held.change(|acceptor| acceptor.write(&mut row)); // Unlike `to_acceptor`, this clones no entry.
     row.uint(record.last_change());
-    Record { key: encode(&record.id), value: row.written().to_vec() }
+    Record { key: encode(&record.id), value: row.finish() }
 }
 
 /// How far an acceptor has got, without its entry.
