@@ -34,7 +34,7 @@
 //! | `client` | Local and remote requests, listings, watches, status |
 //! | `durability` | The store and its batches, catching up, permission to use round 0 |
 //! | `registers` | Paxos for each key: the acceptor's state and the current attempt |
-//! | `queue` | The order of requests for a busy key or a lock, which only delays them |
+//! | `policy` | Queues, routes, timeouts and the quota. It advises `registers`, and cannot vote, decide or answer |
 //! | `peers` | Links, greetings, membership, and which seats currently count |
 //! | `runtime` | The `Context`, inputs and outputs, the outbox, timers |
 
@@ -44,7 +44,7 @@ mod durability;
 mod liveness;
 mod maintenance;
 mod peers;
-mod queue;
+mod policy;
 mod reconfig;
 mod registers;
 mod runtime;

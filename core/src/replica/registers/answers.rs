@@ -6,8 +6,7 @@
 //! 3. "Absent" answers the requests that arrived before the query in which a quorum found nothing, and the
 //!    gets for which a quorum was still in a generation that is now over.
 
-use super::admission::Admission;
-use super::attempt::{Attempt, Goal, Pending, Stage, Votes, retain};
+use super::attempt::{Admission, Attempt, Goal, Pending, Stage, Votes, retain};
 use super::passengers;
 use super::swap::{Fate, Swap};
 use super::table::{KeyRecord, Records};

@@ -6,12 +6,13 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use super::admission::{Admission, Share};
 use super::sent::Sent;
 use super::swap::{Fate, Swap};
 use super::tally::SharedVotes;
 use crate::paxos::{Proposer, QueryId, Reader};
-use crate::replica::queue::{Line, Place};
+use crate::replica::policy::queue::{Line, Place};
+use crate::replica::policy::quota::Share;
+use crate::replica::policy::timeouts::{self, Awaited};
 use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
@@ -70,6 +71,16 @@ pub(super) enum Votes {
     Later,
     /// They chose this version instead of its swap. No voter had learned it, so none had voted for the next.
     ChoseRival(KeyVersion),
+}
+
+/// How far a request has got with its admission under the [quota](crate::replica::policy::quota).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Admission {
+    Unchecked,
+    /// A quorum has found the key vacant, so a put has neither won earlier nor lost.
+    Vacant,
+    /// Its entry may have been proposed, so it can no longer be refused.
+    Admitted,
 }
 
 /// A request that waits for a key.
@@ -418,24 +429,23 @@ impl Attempt {
         }
     }
 
-    /// How long to wait for a quorum before retrying. It doubles with each of the first three retries.
+    /// How long to wait for a quorum before retrying.
     pub(super) fn timeout(&self, cx: &mut Context) -> Duration {
-        let base = cx.settings.retry_after.saturating_mul(2u32.pow(self.tries.min(3)));
-        base + cx.jitter(base / 4)
+        cx.draw(timeouts::quorum(cx, self.tries))
     }
 
-    /// How many of the cluster's paces must pass in this stage before a retry can help.
-    pub(super) fn paces(&self, cx: &Context, quorum: usize) -> u32 {
-        // In a fast cluster the random backoff soon outlasts a rival's ballot, and a failed rival costs less.
-        let yields = self.tries > 4 || cx.paces(3) > cx.settings.retry_after;
-        let rival = 2 * self.tries.clamp(1, 4);
+    /// What it needs from other seats in this stage.
+    pub(super) fn awaited(&self, quorum: usize) -> Option<Awaited> {
+        let tries = self.tries;
         match &self.stage {
-            Stage::Idle | Stage::Waiting | Stage::Yielding => 0,
-            Stage::BackingOff => u32::from(yields) * rival,
-            Stage::Proposing { proposer, .. } if proposer.is_refused() => u32::from(yields) * (2 + rival),
-            Stage::Reading { reader, .. } if reader.answered() >= quorum => 0,
-            Stage::Reading { .. } | Stage::Proposing { .. } => 3,
-            Stage::Forwarded { .. } | Stage::Ending => 4,
+            Stage::Idle | Stage::Waiting | Stage::Yielding => None,
+            Stage::BackingOff => Some(Awaited::Rival { tries }),
+            Stage::Proposing { proposer, .. } if proposer.is_refused() => {
+                Some(Awaited::RivalOrReplies { tries })
+            }
+            Stage::Reading { reader, .. } if reader.answered() >= quorum => None,
+            Stage::Reading { .. } | Stage::Proposing { .. } => Some(Awaited::Replies),
+            Stage::Forwarded { .. } | Stage::Ending => Some(Awaited::Decision),
         }
     }
 

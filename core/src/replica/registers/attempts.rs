@@ -6,13 +6,13 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::admission::{Admission, InFlight};
-use super::attempt::{Attempt, Goal, Pending, Stage, Votes, retain};
+use super::attempt::{Admission, Attempt, Goal, Pending, Stage, Votes, retain};
 use super::end_waiters::EndWaiters;
 use super::expected;
 use super::table::Records;
 use crate::paxos::QueryId;
-use crate::replica::queue::Place;
+use crate::replica::policy::queue::Place;
+use crate::replica::policy::quota::InFlight;
 use crate::replica::runtime::{Context, Origin, Sender, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Map, Set, Table, sort_by};
@@ -285,7 +285,7 @@ impl Attempts {
     /// Moves an attempt to a stage, which times out after `timeout`.
     pub(super) fn start(&mut self, cx: &mut Context, slot: Slot, stage: Stage, timeout: Duration) {
         if stage.awaits_seats() {
-            cx.probes.review(cx.now);
+            cx.await_seats(cx.now);
         }
         if let Some(attempt) = self.running_mut(slot) {
             (attempt.stage, attempt.since, attempt.resent) = (stage, cx.now, Seats::default());
@@ -375,7 +375,7 @@ impl Attempts {
         let mut waiting = 0;
         for attempt in self.slots.iter().filter_map(|slot| self.get(*slot)) {
             if attempt.stage.awaits_seats() {
-                cx.probes.review(attempt.since);
+                cx.await_seats(attempt.since);
                 waiting += 1;
             }
         }

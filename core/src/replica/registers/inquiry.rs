@@ -22,6 +22,7 @@ use super::swap::Fate;
 use super::table::Records;
 use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
+use crate::replica::policy::timeouts;
 use crate::replica::runtime::{Context, Event, Origin};
 use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, Seat, Seats, Span, page_of};
 use crate::wire::{Horizons, Message, Outcome};
@@ -201,7 +202,7 @@ impl Inquirer<'_> {
         }
         let (cx, asked, term) = (&mut *self.cx, sent.asked(), self.term);
         let asked_in = (self.electorate.epoch(), generation);
-        let repeat_at = cx.after(cx.paced(cx.settings.retry_after, 3));
+        let repeat_at = cx.after(timeouts::inquiry(cx));
         sent.inquiry.take_if(|inquiry| (inquiry.question, inquiry.term) != (question, term));
         let inquiry = match &mut sent.inquiry {
             Some(inquiry) if cx.now < inquiry.repeat_at && inquiry.asked_in == asked_in => return,

@@ -10,7 +10,7 @@
 //! | [`Attempts`] | For each key with pending requests: these requests, the current query, and the retry timer |
 //! | [`UndecidedVotes`] | Votes that this seat finishes itself unless it learns their outcome |
 //! | [`Fences`] | The round-0 ballots that restarted seats have fenced off |
-//! | [`Queues`] | The places of other seats in the [queue](super::queue), which only delays requests |
+//! | [`Queues`] | The places of other seats in the [queue](super::policy::queue), which only delays requests |
 //! | [`Sweep`] | The scan for vacant keys that compaction can delete |
 //! | [`Standbys`] | The links of a room's standbys, which are sent this seat's decisions |
 //!
@@ -23,11 +23,10 @@
 //! | [`ProposerHandler`] | Decides an attempt's next step, and sends its queries |
 //! | [`ReplyHandler`] | Counts the acceptors' replies |
 //!
-//! [`inquiry`] settles the writes whose entries have ended. [`queueing`] is the only link to the policy that orders
-//! requests. A review of agreement can also skip [`admission`], which enforces the quota, and [`standbys`].
+//! [`inquiry`] settles the writes whose entries have ended. The order of requests, routes, timeouts and the quota come
+//! from [`policy`](super::policy), on which agreement does not depend.
 
 mod acceptor;
-mod admission;
 mod answers;
 mod attempt;
 mod attempts;
@@ -55,7 +54,9 @@ use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use super::peers::Electorate;
-use super::queue::Queues;
+use super::policy::queue::Queues;
+use super::policy::routes;
+use super::policy::size::row_size;
 use super::runtime::{Context, Origin, Slot};
 use crate::paxos::Acceptor;
 use crate::rules::Rules;
@@ -66,7 +67,7 @@ use crate::wire::{Announcement, Message};
 
 use acceptor::AcceptorHandler;
 pub(crate) use acceptor::Query;
-use admission::Admission;
+use attempt::Admission;
 pub(crate) use attempt::{Attempt, Goal, retain};
 pub(crate) use attempts::Attempts;
 use fences::Fences;
@@ -77,7 +78,6 @@ use replies::ReplyHandler;
 use standbys::Standbys;
 pub(crate) use swap::Swap;
 pub(crate) use sweep::{Sweep, Vacant};
-use table::row_size;
 pub(crate) use table::{Cut, Journal, Records, Row, Table, Writes, last_change_key};
 pub(crate) use tally::Vote;
 use undecided::UndecidedVotes;
@@ -228,7 +228,7 @@ impl Registers {
     /// Finishes the proposals of much more distant seats, so that a pause need not wait for their announcements.
     pub(crate) fn finish_distant(&mut self, cx: &Context, electorate: &Electorate) {
         for (seat, link) in electorate.voters() {
-            if cx.probes.is_detour(*link) && cx.rules.pauses_finish_distant_votes() {
+            if routes::pause_finishes_for(cx, *link) {
                 self.undecided.finish_for(cx, *seat, &mut self.table.records, &mut self.attempts);
             }
         }

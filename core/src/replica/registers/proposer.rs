@@ -2,26 +2,24 @@
 
 use std::time::Duration;
 
-use super::admission::{Admission, Verdict, judge};
 use super::answers::{answer_from_store, answer_with_hints};
-use super::attempt::{Attempt, Pending, Stage};
+use super::attempt::{Admission, Attempt, Pending, Stage};
 use super::attempts::Attempts;
 use super::inquiry::Inquirer;
-use super::queueing::{self, RECHECK_INTERVAL};
 use super::swap::Fate;
-use super::table::{KeyRecord, Records, row_size};
+use super::table::{KeyRecord, Records};
 use super::tally::SharedVotes;
-use super::{expected, shared_votes};
+use super::{expected, queueing, shared_votes};
 use crate::paxos::{Proposer, Reader};
 use crate::replica::peers::Electorate;
-use crate::replica::queue::Queues;
-use crate::replica::runtime::{Context, Event, Origin, Slot, leases_per_query, slow_link_time};
+use crate::replica::policy::queue::Queues;
+use crate::replica::policy::quota::{Verdict, judge};
+use crate::replica::policy::size::row_size;
+use crate::replica::policy::{routes, timeouts};
+use crate::replica::runtime::{Context, Event, Origin, Slot, leases_per_query};
 use crate::transport::LinkId;
 use crate::types::{Ballot, Bootstrap, Effect, Entry, Error, Lease, Register, Round};
 use crate::wire::{Message, Outcome};
-
-/// The longest value that is forwarded, in bytes. Sending a longer one twice takes more time than phase 1.
-pub(super) const MAX_FORWARDED: usize = 32 << 10;
 
 /// See the [module](self).
 pub(crate) struct ProposerHandler<'a> {
@@ -93,7 +91,7 @@ impl ProposerHandler<'_> {
                     self.attempts.start(self.cx, slot, Stage::Yielding, until.saturating_sub(self.cx.now));
                 }
                 Step::Read(known) => self.read(slot, register, known),
-                Step::Ballot(_) if self.delay_if_isolated(slot) => {}
+                Step::Ballot(_) if self.delay_ballot(slot) => {}
                 Step::Ballot(own) => self.prepare(slot, register, own),
                 Step::RoundZero(own) => self.propose_in_round_zero(slot, register, own),
                 Step::Forward(home, own) => self.forward(slot, register, home, own),
@@ -116,8 +114,11 @@ impl ProposerHandler<'_> {
         };
         let (index, size) = (expected(attempt.pending.iter().position(is_copy))?, self.records.size);
         let first = &attempt.pending[index];
-        let verdict =
-            if first.origin == Origin::Cluster { Verdict::Exempt } else { judge(&size, record, own) };
+        let verdict = if first.origin == Origin::Cluster {
+            Verdict::Exempt
+        } else {
+            judge(&size, record.id(), record.size(), own)
+        };
         // Writes that never wait do not count either, or a steady stream of them would starve the queue.
         let bytes = if matches!(verdict, Verdict::Exempt) { 0 } else { row_size(record.id(), Some(own)) };
         match verdict {
@@ -242,34 +243,26 @@ impl ProposerHandler<'_> {
         self.forward_or_ballot(attempt, own, home)
     }
 
-    /// Whether the last ballot that this seat has seen is a slow seat's, and got its vote. A read would only find that
-    /// it has to be finished.
+    /// Whether the last ballot that this seat has seen got its vote, and is not worth waiting for.
     fn has_orphaned_vote(&self, record: &KeyRecord) -> bool {
         let held = record.held();
         let vote = held.accepted().filter(|(ballot, _)| held.promised() == Some(*ballot));
         let proposer = vote.and_then(|(ballot, _)| self.electorate.voter(ballot.seat));
-        proposer.is_some_and(|link| self.cx.probes.is_slow(link)) && self.cx.rules.finish_for_slow_seats()
+        proposer.is_some_and(|link| routes::request_finishes_for(self.cx, link))
     }
 
     fn forward_or_ballot(&self, attempt: &Attempt, own: Entry, home: Option<LinkId>) -> Step {
-        match home.filter(|home| self.may_forward(attempt, &own, *home)) {
+        match home.filter(|home| !attempt.forwarded && routes::forwards(self.cx, &own, *home)) {
             Some(home) => Step::Forward(home, own),
             None => Step::Ballot(Some(own)),
         }
-    }
-
-    fn may_forward(&self, attempt: &Attempt, own: &Entry, home: LinkId) -> bool {
-        !attempt.forwarded
-            && own.value.cbor().len() <= MAX_FORWARDED
-            && !self.cx.avoids(home)
-            && !self.cx.probes.is_detour(home)
     }
 
     fn wait_for_end(&mut self, slot: Slot, entry: &Entry) {
         let Some(attempt) = self.attempts.running_mut(slot) else { return };
         let leases = attempt.leases_with(entry);
         attempt.queue();
-        self.attempts.start(self.cx, slot, Stage::Waiting, RECHECK_INTERVAL);
+        self.attempts.start(self.cx, slot, Stage::Waiting, timeouts::RECHECK);
         for lease in leases {
             if !self.records.has_ended(&lease) {
                 self.attempts.await_end(self.records, slot, &lease.end());
@@ -292,21 +285,18 @@ impl ProposerHandler<'_> {
         self.attempts.start_waiting_for_quorum(self.cx, slot, Stage::Reading { reader, asked });
     }
 
-    /// An isolated seat may still be able to send, and would outbid the seat to which its observers move. So its first
-    /// try waits until they can have cancelled their requests. Returns whether it waits.
-    fn delay_if_isolated(&mut self, slot: Slot) -> bool {
-        let cx = &mut *self.cx;
-        let Some(attempt) = self.attempts.running_mut(slot) else { return false };
-        let waits = attempt.tries == 0
-            && cx.probes.is_isolated()
-            && matches!(attempt.pending.first(), Some(Pending { origin: Origin::Observer(..), .. }))
-            && cx.rules.isolated_seats_wait();
-        if waits {
+    /// Delays the first try for an observer if the policy asks for that. Returns whether it does.
+    fn delay_ballot(&mut self, slot: Slot) -> bool {
+        if let Some(attempt) = self.attempts.running_mut(slot)
+            && attempt.tries == 0
+            && let Some(Pending { origin: Origin::Observer(..), .. }) = attempt.pending.first()
+            && let Some(delay) = timeouts::before_observers_ballot(self.cx)
+        {
             attempt.tries = 1;
-            let delay = cx.probes.round_trip().saturating_add(cx.settings.backoff);
-            self.attempts.start(cx, slot, Stage::BackingOff, delay);
+            self.attempts.start(self.cx, slot, Stage::BackingOff, delay);
+            return true;
         }
-        waits
+        false
     }
 
     /// Phase 1a, with a ballot above every round that this seat has used or seen.
@@ -373,7 +363,7 @@ impl ProposerHandler<'_> {
             self.cx,
             slot,
             Stage::Forwarded { home, length, votes: SharedVotes::default() },
-            self.cx.settings.forward_timeout,
+            timeouts::forward(self.cx),
         );
     }
 
@@ -392,7 +382,8 @@ impl ProposerHandler<'_> {
             return;
         };
         let since = attempt.since;
-        if let Some(at) = cx.postponed(since, attempt.paces(cx, self.electorate.quorum())) {
+        let awaited = attempt.awaited(self.electorate.quorum());
+        if let Some(at) = awaited.and_then(|awaited| awaited.postponed(cx, since)) {
             return self.attempts.set_timer(slot, at);
         }
         let has_failed = match &attempt.stage {
@@ -411,13 +402,8 @@ impl ProposerHandler<'_> {
                 attempt.tries += u32::from(is_abandoned);
                 is_abandoned || proposer.is_refused()
             }
-            // A long value may still be in transit. That wait is limited, because a paused home seat answers no ping.
-            Stage::Forwarded { home, length, .. }
-                if cx.outbox.may_be_in_transit(*home, *length, since)
-                    && cx.now
-                        < since.saturating_add(cx.settings.forward_timeout + slow_link_time(*length)) =>
-            {
-                return self.attempts.set_timer(slot, cx.after(cx.settings.forward_timeout));
+            Stage::Forwarded { home, length, .. } if timeouts::extends_forward(cx, *home, *length, since) => {
+                return self.attempts.set_timer(slot, cx.after(timeouts::forward(cx)));
             }
             _ => false,
         };

@@ -1,20 +1,14 @@
-//! Shows an attempt's requests to the [queue](crate::replica::queue), and sends its announcements.
-
-use std::time::Duration;
+//! Shows an attempt's requests to the [queue](crate::replica::policy::queue), and sends its announcements.
 
 use super::attempt::{Attempt, Goal, Pending, Stage};
 use super::attempts::Attempts;
 use super::swap::Fate;
 use super::table::{KeyRecord, Records};
 use crate::replica::peers::Electorate;
-use crate::replica::queue::{KeyState, Occupancy, Place, Queues, Request, Standing, Wish};
+use crate::replica::policy::queue::{KeyState, Occupancy, Place, Queues, Request, Standing, Wish};
 use crate::replica::runtime::{Context, Origin};
 use crate::types::{Entry, KeyId, KeyVersion};
 use crate::wire::SwapKind;
-
-/// How often an attempt that waits for an entry's end reads the key again, in case it has missed that end. It then
-/// also repeats its announcement.
-pub(super) const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Decides which of an attempt's requests are held. Call this before proposing any, and before answering a swap.
 pub(super) fn review(

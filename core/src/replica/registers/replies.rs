@@ -16,13 +16,11 @@ use super::table::Table;
 use super::undecided::weight;
 use crate::paxos::{AcceptorState, QueryId, Step, Tally, Verdict};
 use crate::replica::peers::Electorate;
-use crate::replica::queue::{Collision, Queues};
+use crate::replica::policy::queue::Queues;
+use crate::replica::policy::timeouts::{self, Collision};
 use crate::replica::runtime::{Context, Slot};
 use crate::types::{Ballot, Entry, Generation, KeyVersion, Lease, Register, Seat, Seats};
 use crate::wire::Message;
-
-/// How long the remaining acceptors have, at least, once a quorum's replies are inconclusive.
-const STRAGGLER_TIMEOUT: Duration = Duration::from_millis(5);
 
 /// What all replies have in common.
 #[derive(Clone, Copy)]
@@ -231,7 +229,7 @@ impl ReplyHandler<'_> {
     /// A quorum's replies are inconclusive. The remaining acceptors could settle the query, but may have failed, so the
     /// attempt waits for them only a little longer than it would back off.
     fn limit_wait(&mut self, slot: Slot) {
-        let delay = self.backoff(slot).saturating_add(STRAGGLER_TIMEOUT);
+        let delay = self.backoff(slot).saturating_add(timeouts::STRAGGLERS);
         let at = self.cx.after(delay);
         if let Some(attempt) = self.attempts.running_mut(slot).filter(|attempt| attempt.due > Some(at))
             && self.cx.rules.no_wait_for_stragglers()
@@ -257,8 +255,7 @@ impl ReplyHandler<'_> {
             Stage::Reading { .. } => false,
             _ => self.table.records.get(slot).is_some_and(|record| record.held().accepted().is_some()),
         };
-        let (least, most) = Collision { tries: attempt.tries, transfer, has_rival }.backoff(cx).into_inner();
-        least.saturating_add(cx.jitter(most.saturating_sub(least)))
+        cx.draw(Collision { tries: attempt.tries, transfer, has_rival }.backoff(cx))
     }
 
     /// The number of reachable acceptors of a key, including this seat's.

@@ -14,15 +14,13 @@ use super::learner::LearnerHandler;
 use super::tally::Vote;
 use crate::paxos::Tally;
 use crate::replica::peers::Electorate;
-use crate::replica::queue::Rivals;
+use crate::replica::policy::queue::Rivals;
+use crate::replica::policy::routes;
 use crate::replica::runtime::{Context, Event, Sender, Slot};
 use crate::types::{KeyId, Register, Seat};
 use crate::wire::Message;
 
 /// Asks all acceptors to send their votes to the attempt's forwarders. Call this after sending the Accept.
-///
-/// That is worth the messages if a forwarder is distant, or is the only rival of swaps that wait here. Those would
-/// otherwise get two turns before the forwarder has learned of its win and queued again.
 pub(super) fn request(
     cx: &mut Context,
     electorate: &Electorate,
@@ -31,9 +29,9 @@ pub(super) fn request(
     attempt: &Attempt,
 ) {
     let is_waiting = |pending: &Pending| pending.place.is_held() && pending.swap().is_some();
-    let alternates = || attempt.pending.iter().any(is_waiting) && rivals.count(id) == 1;
+    let is_only_rival = || attempt.pending.iter().any(is_waiting) && rivals.count(id) == 1;
     for &(to, link) in electorate.voters() {
-        if attempt.forwarders.contains(to) && (cx.probes.is_distant(link) || alternates()) {
+        if attempt.forwarders.contains(to) && routes::shares_votes(cx, link, is_only_rival) {
             let register = Register { id: id.clone(), generation: attempt.generation };
             let message = Message::ShareVote { register, to };
             cx.outbox.send(electorate.voter_links(), &message);

@@ -3,14 +3,12 @@
 //! A room may be recovered from a standby's copy, so that should have what the device's page has shown. Catching up
 //! alone leaves it a heartbeat behind. Safety does not depend on these messages.
 
+use crate::replica::policy::routes::{MAX_FOR_STANDBY, notifies_standby};
 use crate::replica::runtime::Context;
 use crate::sorted::Gather;
 use crate::transport::LinkId;
 use crate::types::Entry;
 use crate::wire::Message;
-
-/// In bytes. A standby fetches a larger value itself.
-const MAX_VALUE: usize = 4 << 10;
 
 /// The links to the standbys. Empty outside a room.
 #[derive(Clone, Default)]
@@ -22,10 +20,8 @@ impl Standbys {
         if !cfg!(feature = "rooms") || self.0.is_empty() {
             return;
         }
-        // A link with a backlog is left to catching up, which skips the revisions that have been replaced.
-        let recently = cx.now.saturating_sub(2 * cx.settings.heartbeat);
-        let links = self.0.iter().copied().filter(|link| cx.outbox.has_arrived(*link, recently)).gather();
-        match decided.register().filter(|_| entry.value.cbor().len() <= MAX_VALUE).cloned() {
+        let links = self.0.iter().copied().filter(|link| notifies_standby(cx, *link)).gather();
+        match decided.register().filter(|_| entry.value.cbor().len() <= MAX_FOR_STANDBY).cloned() {
             Some(register) => cx.outbox.send(&links, &Message::Chosen { register, entry: entry.clone() }),
             None => cx.outbox.send(&links, decided),
         }

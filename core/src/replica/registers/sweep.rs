@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::table::{KEYS_PER_BATCH, KeyRecord, Table, Writes, last_change_key};
 use crate::codec::encode;
+use crate::replica::policy::timeouts;
 use crate::replica::runtime::{Context, Slot};
 use crate::rules::Rules;
 use crate::storage::Record;
@@ -73,12 +74,9 @@ impl Sweep {
         (self.mark, self.keep_after) = (last_change, last_change);
     }
 
-    /// How long vacant keys are kept, and the interval between compactions. Deletions restart the listings of
-    /// watches, so even an urgent one leaves time for those.
+    /// How long vacant keys are kept, and the interval between compactions.
     pub(crate) fn retention(&self, cx: &Context, table: &Table) -> Duration {
-        let seconds = 2 + (table.records.len() / 10_000) as u32;
-        let urgent = cx.paced(Duration::from_secs(1), 10).saturating_mul(seconds);
-        if self.is_urgent { urgent.min(cx.settings.keep_names_for) } else { cx.settings.keep_names_for }
+        timeouts::retention(cx, table.records.len(), self.is_urgent)
     }
 
     /// Scans some more keys, for deletion up to `floor`. Returns the count when a pass is complete.

@@ -13,7 +13,8 @@ use super::attempt::Goal;
 use super::attempts::Attempts;
 use super::table::{KeyRecord, Records};
 use crate::replica::peers::Electorate;
-use crate::replica::runtime::{Context, LONG_MESSAGE, Origin, Slot};
+use crate::replica::policy::timeouts::{self, Awaited};
+use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Map, Set};
 use crate::types::{KeyId, KeyVersion, Seat};
@@ -21,12 +22,6 @@ use crate::wire::Undecided;
 
 /// The most [`weight`] that is being finished at a time.
 const MAX_FINISHING: usize = 64;
-
-/// The most extra periods that the proposer of a long value is given.
-const MAX_EXTENSIONS: usize = 30;
-
-/// How many of the cluster's paces a proposer has to announce its decision.
-const PROPOSER_PACES: u32 = 4;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -70,7 +65,7 @@ impl UndecidedVotes {
     /// Adds a vote whose proposer is still sending a value of `length` bytes to other seats.
     pub(crate) fn add_new(&mut self, cx: &Context, slot: Slot, revision: u64, length: usize) {
         let (deadline, extensions) =
-            (cx.after(cx.settings.finish_after), (length / LONG_MESSAGE).min(MAX_EXTENSIONS));
+            (cx.after(timeouts::announcement(cx)), timeouts::announcement_extensions(length));
         self.queue.push_back(Queued { slot, deadline, since: Some(cx.now), extensions, revision });
     }
 
@@ -179,9 +174,9 @@ impl UndecidedVotes {
             // mutation removes both.
             let is_left_behind = !cx.rules.nothing_by_generation()
                 && attempts.get(slot).is_some_and(|attempt| attempt.generation < generation);
-            let is_early = since.is_some_and(|since| cx.postponed(since, PROPOSER_PACES).is_some());
+            let is_early = since.is_some_and(|since| Awaited::Decision.postponed(cx, since).is_some());
             if extensions > 0 || is_early || is_left_behind || !electorate.has_quorum() || is_full() {
-                let deadline = cx.after(cx.settings.finish_after);
+                let deadline = cx.after(timeouts::announcement(cx));
                 self.queue.push_back(Queued { deadline, extensions: extensions.saturating_sub(1), ..queued });
                 continue;
             }

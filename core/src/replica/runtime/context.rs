@@ -2,6 +2,7 @@
 //! event queue.
 
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::ids::{Origin, Slot};
@@ -162,6 +163,17 @@ impl Context {
     pub(crate) fn jitter(&mut self, max: Duration) -> Duration {
         let micros = u64::try_from(max.as_micros()).unwrap_or(u64::MAX).saturating_add(1);
         Duration::from_micros(self.random.number() % micros)
+    }
+
+    /// A random duration in a range.
+    pub(crate) fn draw(&mut self, range: RangeInclusive<Duration>) -> Duration {
+        let (least, most) = range.into_inner();
+        least.saturating_add(self.jitter(most.saturating_sub(least)))
+    }
+
+    /// Has the other seats pinged if a wait for them, which started at `since`, gets long.
+    pub(crate) fn await_seats(&mut self, since: Duration) {
+        self.probes.review(since);
     }
 
     /// A new entry with a random request ID and no leases.

@@ -2,7 +2,7 @@
 
 use super::held::Held;
 use super::records::Records;
-use super::size::{held_size, row_size};
+use crate::replica::policy::size::row_size;
 use crate::replica::runtime::Slot;
 use crate::types::KeyId;
 
@@ -34,4 +34,9 @@ impl Records {
             self.size.replace(&record.id, std::mem::replace(&mut record.size, after), after);
         }
     }
+}
+
+/// A row has two entries during a swap. Only one will stay, so the larger one counts.
+fn held_size(id: &KeyId, held: &Held) -> u32 {
+    row_size(id, held.newest_learned()).max(row_size(id, held.accepted().map(|(_, entry)| entry)))
 }

@@ -31,7 +31,6 @@ mod order;
 mod receipts;
 mod records;
 mod retiring;
-mod size;
 mod slab;
 
 use crate::codec::{Wire, Writer, encode, wire_struct};
@@ -51,7 +50,6 @@ pub(crate) use journal::{Journal, KEYS_PER_BATCH};
 use leases::Leases;
 use records::Dirty;
 pub(crate) use records::{KeyRecord, Records};
-pub(crate) use size::{Size, is_recipe, row_size};
 
 /// The stored form of one key.
 #[derive(Clone, Debug, Default)]

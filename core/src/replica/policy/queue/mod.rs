@@ -1,8 +1,7 @@
 //! The order in which requests get a busy key or a lock, across seats (`docs/internals/protocol.md#the-queue`).
 //!
-//! This is policy. It sees requests only as [`Wish`]es, and its only power is to *hold* one for a limited time. It has
-//! no access to the acceptor, the outbox or the events, so it cannot vote, decide or answer. Seats need not agree on
-//! the order, and a lost announcement costs only time.
+//! The queue sees requests only as [`Wish`]es, and its only power is to *hold* one for a limited time. Seats need not
+//! agree on the order, and a lost announcement costs only time.
 //!
 //! 1. A request that meets rivals gets an **arrival** at its seat, which is its place in the queue. The place ends with
 //!    the request.
@@ -13,7 +12,6 @@
 //! 4. A seat yields to another for a few round trips beyond the announced turn, and then forgets that place. It
 //!    does so too if it has no request of its own.
 
-mod backoff;
 mod line;
 mod losses;
 mod rivals;
@@ -21,12 +19,11 @@ mod rivals;
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use super::runtime::{Context, Origin};
+use crate::replica::runtime::{Context, Origin};
 use crate::transport::LinkId;
 use crate::types::{Entry, KeyId, KeyVersion, RequestId, SwapId};
 use crate::wire::{Arrival, SwapKind, Turn};
 
-pub(crate) use backoff::Collision;
 pub(crate) use line::Line;
 use losses::{Losses, Tries};
 pub(crate) use rivals::{Occupancy, Rivals};

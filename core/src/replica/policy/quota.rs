@@ -16,24 +16,14 @@
 
 use std::collections::VecDeque;
 
-use super::table::{KeyRecord, Size, is_recipe, row_size};
+use super::size::{Size, is_recipe, row_size};
 use crate::replica::runtime::Slot;
-use crate::types::{Entry, SESSIONS};
+use crate::types::{Entry, KeyId, SESSIONS};
 
 /// The largest row that may use the recipes' allowance, in bytes.
 const SMALL: u32 = 2_048;
 
-/// How far a request has got with its admission.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Admission {
-    Unchecked,
-    /// A quorum has found the key vacant, so a put has neither won earlier nor lost.
-    Vacant,
-    /// Its entry may have been proposed, so it can no longer be refused.
-    Admitted,
-}
-
-pub(super) enum Verdict {
+pub(crate) enum Verdict {
     /// The write passes without waiting for others.
     Exempt,
     /// The write passes once at most this many bytes are in flight at all seats together.
@@ -41,8 +31,9 @@ pub(super) enum Verdict {
     Full,
 }
 
-pub(super) fn judge(size: &Size, record: &KeyRecord, entry: &Entry) -> Verdict {
-    let (id, after, eighth) = (record.id(), row_size(record.id(), Some(entry)), size.quota / 8);
+/// Judges the write of an entry to a row that now takes `before` bytes.
+pub(crate) fn judge(size: &Size, id: &KeyId, before: u32, entry: &Entry) -> Verdict {
+    let (after, eighth) = (row_size(id, Some(entry)), size.quota / 8);
     // Lease ends, rosters and renewals always pass, and locks work in a store that keys have filled.
     let is_exempt = match is_recipe(id) {
         true => {
@@ -51,7 +42,7 @@ pub(super) fn judge(size: &Size, record: &KeyRecord, entry: &Entry) -> Verdict {
         }
         false => id.is_system(),
     };
-    match u64::from(after.saturating_sub(record.size())) {
+    match u64::from(after.saturating_sub(before)) {
         _ if is_exempt || entry.is_tombstone() => Verdict::Exempt,
         0 => Verdict::Fits(eighth),
         growth => {
@@ -62,7 +53,7 @@ pub(super) fn judge(size: &Size, record: &KeyRecord, entry: &Entry) -> Verdict {
 
 /// Limits the bytes of this seat's proposals, which other seats cannot count until they arrive.
 #[derive(Clone, Default)]
-pub(super) struct InFlight {
+pub(crate) struct InFlight {
     bytes: u64,
     /// The attempts that wait for capacity, oldest first.
     queue: VecDeque<Slot>,
@@ -74,20 +65,20 @@ pub(super) struct InFlight {
 
 /// One attempt's part in [`InFlight`].
 #[derive(Clone, Copy, Default)]
-pub(super) struct Share {
+pub(crate) struct Share {
     bytes: u32,
     is_queued: bool,
 }
 
 impl Share {
-    pub(super) fn dequeue(&mut self) {
+    pub(crate) fn dequeue(&mut self) {
         self.is_queued = false;
     }
 }
 
 impl InFlight {
     /// Returns whether an attempt may propose, and otherwise queues it.
-    pub(super) fn admits(&mut self, slot: Slot, share: &mut Share, limit: u64) -> bool {
+    pub(crate) fn admits(&mut self, slot: Slot, share: &mut Share, limit: u64) -> bool {
         if share.is_queued {
             return false;
         }
@@ -104,13 +95,13 @@ impl InFlight {
     }
 
     /// Sets the size of an attempt's proposal, which is 0 if it has none.
-    pub(super) fn set(&mut self, share: &mut Share, bytes: u32) {
+    pub(crate) fn set(&mut self, share: &mut Share, bytes: u32) {
         self.is_blocked &= bytes >= share.bytes;
         self.bytes = self.bytes + u64::from(bytes) - u64::from(share.bytes);
         share.bytes = bytes;
     }
 
-    pub(super) fn remove(&mut self, slot: Slot, mut share: Share) {
+    pub(crate) fn remove(&mut self, slot: Slot, mut share: Share) {
         self.set(&mut share, 0);
         if share.is_queued {
             self.queue.retain(|other| *other != slot);
@@ -118,11 +109,11 @@ impl InFlight {
         }
     }
 
-    pub(super) fn has_next(&self) -> bool {
+    pub(crate) fn has_next(&self) -> bool {
         !self.is_blocked && !self.queue.is_empty()
     }
 
-    pub(super) fn take_next(&mut self) -> Option<Slot> {
+    pub(crate) fn take_next(&mut self) -> Option<Slot> {
         self.next = if self.is_blocked { None } else { self.queue.pop_front() };
         self.next
     }

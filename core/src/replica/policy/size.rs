@@ -1,6 +1,5 @@
 //! The store's size, as quotas count it (`docs/reference/limits.md#quota`).
 
-use super::held::Held;
 use crate::types::{Entry, Error, KeyId, Usage};
 
 /// The bytes of memory that a row takes besides its key and value. Each of its leases takes about as much again.
@@ -12,13 +11,8 @@ pub(crate) fn row_size(id: &KeyId, entry: Option<&Entry>) -> u32 {
     u32::try_from(OVERHEAD + id.bytes().len() + entry).unwrap_or(u32::MAX)
 }
 
-/// A row has two entries during a swap. Only one will stay, so the larger one counts.
-pub(super) fn held_size(id: &KeyId, held: &Held) -> u32 {
-    row_size(id, held.newest_learned()).max(row_size(id, held.accepted().map(|(_, entry)| entry)))
-}
-
 /// Whether a key belongs to a lock or another recipe. Locks among tabs count their tokens in an ordinary bucket.
-pub(crate) fn is_recipe(id: &KeyId) -> bool {
+pub(super) fn is_recipe(id: &KeyId) -> bool {
     if id.is_system() { id.is_library() } else { id.is_in("paxoskv") }
 }
 
@@ -40,10 +34,10 @@ pub(crate) struct Size {
 }
 
 impl Size {
-    pub(super) const EMPTY: Self =
+    pub(crate) const EMPTY: Self =
         Self { total: 0, recipes: 0, lasting: 0, internal: 0, expected: 0, quota: u64::MAX };
 
-    pub(super) fn replace(&mut self, id: &KeyId, before: u32, after: u32) {
+    pub(crate) fn replace(&mut self, id: &KeyId, before: u32, after: u32) {
         self.total = self.total + u64::from(after) - u64::from(before);
         if is_recipe(id) {
             self.recipes = self.recipes + u64::from(after) - u64::from(before);
@@ -56,7 +50,7 @@ impl Size {
     }
 
     /// Call this once for each entry that is learned or loaded. The marker of a shareable lock never goes away.
-    pub(super) fn record_learned(&mut self, id: &KeyId, entry: &Entry) {
+    pub(crate) fn record_learned(&mut self, id: &KeyId, entry: &Entry) {
         if entry.is_permanent() && id.is_claim() && id.is_forgettable() {
             self.lasting += u64::from(row_size(id, Some(entry)));
         }
@@ -64,7 +58,7 @@ impl Size {
 
     /// The bytes of the recipes' rows that are like this one in whether they last. Each kind has its own allowance in
     /// a full store, so that lasting rows cannot crowd out locks and sessions.
-    pub(crate) fn recipes_like(&self, id: &KeyId, entry: &Entry) -> u64 {
+    pub(super) fn recipes_like(&self, id: &KeyId, entry: &Entry) -> u64 {
         let lasts = !id.is_forgettable() || id.is_claim() && entry.is_permanent();
         if lasts { self.lasting } else { self.recipes.saturating_sub(self.lasting) }
     }
