@@ -1,7 +1,8 @@
 //! A cluster of real processes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::TcpListener;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -13,18 +14,21 @@ use super::{Printed, Process, Shell, Signal, instead, until};
 
 /// A port of 127.0.0.1 that is nobody's, and not one of those that the system gives to outgoing connections, which
 /// would take it as soon as its node is down.
+///
+/// A test process reserves a block of ports by listening on the first, so that no other takes a stopped node's port.
 pub fn free_port() -> u16 {
-    static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    const FIRST: u32 = 12_000;
-    const COUNT: u32 = 20_000;
-    // Processes that test at the same time begin at different places.
-    let start = std::process::id().wrapping_mul(7919);
+    const BLOCK: u16 = 50;
+    static RESERVED: Mutex<(Vec<TcpListener>, Range<u16>)> = Mutex::new((Vec::new(), 0..0));
+    let listen = |port| TcpListener::bind(("127.0.0.1", port)).ok();
+    let (blocks, unused) = &mut *RESERVED.lock().unwrap();
     loop {
-        let n = start.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed)) % COUNT;
-        let port = u16::try_from(FIRST + n).unwrap();
-        if TcpListener::bind(("127.0.0.1", port)).is_ok() && GIVEN.lock().unwrap().insert(port) {
+        if let Some(port) = unused.find(|port| listen(*port).is_some()) {
             return port;
+        }
+        let first = fastrand::u16(12_000..32_000) / BLOCK * BLOCK;
+        if let Some(listener) = listen(first) {
+            blocks.push(listener);
+            *unused = first + 1..first + BLOCK;
         }
     }
 }

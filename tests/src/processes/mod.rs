@@ -10,7 +10,7 @@ pub mod rolling;
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
-use std::process::{ChildStdin, Command, Stdio};
+use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -93,6 +93,7 @@ pub fn instead(program: &Path) -> [String; 3] {
 pub struct Process {
     name: String,
     pid: Pid,
+    child: Arc<Mutex<Child>>,
     shared: Arc<Shared>,
 }
 
@@ -193,17 +194,18 @@ impl Process {
         let shared = Arc::new(Shared::default());
         let out = listen(child.stdout.take().unwrap(), &shared, |printed| &mut printed.out);
         let err = listen(child.stderr.take().unwrap(), &shared, |printed| &mut printed.err);
-        let (name, ended) = (arguments.join(" "), shared.clone());
+        let child = Arc::new(Mutex::new(child));
+        let (name, ended, awaited) = (arguments.join(" "), shared.clone(), child.clone());
         std::thread::spawn(move || {
             out.join().and_then(|()| err.join()).unwrap();
             // Under the lock: a process is not signalled once its number may be another's.
             let mut printed = ended.printed();
-            let status = child.wait().unwrap();
+            let status = awaited.lock().unwrap().wait().unwrap();
             let signal = std::os::unix::process::ExitStatusExt::signal(&status);
             printed.status = status.code().or(signal.map(|signal| -signal));
             ended.changed.notify_all();
         });
-        (stdin, Self { name, pid, shared })
+        (stdin, Self { name, pid, child, shared })
     }
 
     /// What it has printed so far.
@@ -354,6 +356,11 @@ impl Shell {
 impl Drop for Process {
     fn drop(&mut self) {
         self.signal(Signal::SIGKILL);
+        // It keeps its ports and its store until it has exited. Its children may keep its output open for longer.
+        let deadline = Instant::now() + PATIENCE;
+        while matches!(self.child.lock().unwrap().try_wait(), Ok(None)) && Instant::now() < deadline {
+            std::thread::sleep(Duration::from_millis(1));
+        }
         if std::thread::panicking() {
             let printed = self.printed();
             eprintln!("`{}` ended with {:?} and had printed", self.name, printed.status);
