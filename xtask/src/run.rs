@@ -108,7 +108,15 @@ pub(crate) fn run_captured(command: &mut Command) -> Result<(), String> {
         std::io::stdout().write_all(&text).map_err(|error| format!("standard output is closed: {error}"))?;
     }
     took(&shown, begun);
-    check_status(&shown, output.map(|output| output.status))
+    let panics = output.as_ref().map(|output| panics(&output.stdout)).unwrap_or_default();
+    check_status(&shown, output.map(|output| output.status)).map_err(|error| error + &panics)
+}
+
+/// The start of a test binary's report of failures. It goes into the summary, because CI may show only a log's end.
+fn panics(output: &[u8]) -> String {
+    let text = String::from_utf8_lossy(output);
+    let report = text.lines().skip_while(|line| !line.contains(" panicked at "));
+    report.take(20).flat_map(|line| ["\n", line]).collect()
 }
 
 fn check_status(shown: &str, status: std::io::Result<ExitStatus>) -> Result<(), String> {
@@ -175,6 +183,13 @@ pub fn shown(command: &Command) -> String {
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_error_of_a_captured_test_repeats_its_panic() {
+        let script = "printf 'running\\nthread %s at a.rs\\nno quorum\\n' panicked; exit 101";
+        let error = run_captured(Command::new("sh").args(["-c", script])).unwrap_err();
+        assert!(error.ends_with("101\nthread panicked at a.rs\nno quorum"), "{error}");
+    }
 
     #[test]
     fn all_commands_run_and_failures_are_named() {
