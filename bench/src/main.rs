@@ -67,7 +67,11 @@ async fn run(cli: Cli) -> Result<()> {
         Some(Command::Clients { clients, errand }) => {
             let (site, before) = (site()?, Usage::read()?);
             let (stages, remains) = parts::clients(&site, clients.unwrap_or(200_000), errand).await?;
-            publish_if(clients.is_none(), &ageing::clients(&stages, remains), &before)
+            publish_if(
+                clients.is_none() && errand == parts::Errand::Mixed,
+                &ageing::clients(&stages, remains),
+                &before,
+            )
         }
         Some(Command::Devices) => {
             let (program, rounds) = (cli.options.program.as_deref(), cli.options.rounds.into());
