@@ -138,3 +138,18 @@ fn a_store_that_has_met_a_cluster_votes_for_no_other() {
     world.pass(10);
     assert!(!has_voted(&world, 12));
 }
+
+#[test]
+fn a_sole_founder_accepts_a_joiner_that_arrives_during_its_bootstrap() {
+    let mut world = World::default();
+    world.settings.first_seat_founds = true;
+    world.start(2);
+    (world.size, world.slow_disk, world.settings.first_seat_founds) = (Some(1), Some(1), false);
+    world.start(1);
+    world.pass_milliseconds(20);
+    assert!(world.nodes[&1].cluster_id().is_none());
+    world.link(1, 2);
+    world.pass(15);
+    assert_eq!(world.refused, [0; 0]);
+    assert!(world.are_linked(1, 2) && world.nodes[&2].cluster_id().is_some());
+}

@@ -220,8 +220,10 @@ impl Peers {
             membership.meet(&hello);
         }
         if let Err(refusal) = self.check(cx, membership, &hello) {
-            if !cx.outbox.is_open() {
-                return; // The reason cannot be sent yet. The peer will repeat its `Hello`.
+            // The only seat is about to bootstrap, and then accepts peers that expect a larger cluster.
+            let is_early = cx.me.seat.is_some() && membership.may_bootstrap() && membership.size() == Some(1);
+            if is_early || !cx.outbox.is_open() {
+                return; // The peer will repeat its `Hello`.
             }
             info!(peer = %hello.node, reason = refusal.reason, "refused a peer");
             if hello.claim.is_some() {
