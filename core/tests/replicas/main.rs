@@ -44,5 +44,6 @@ mod slow_links;
 mod status;
 mod suspicion;
 mod swaps;
+mod traces;
 mod upgrade;
 mod watches;

@@ -177,6 +177,8 @@ pub(crate) struct Attempt {
     pub(super) queued: Vec<Pending>,
     /// The number of tries that timed out or were outbid. It lengthens timeouts and backoff.
     pub(super) tries: u32,
+    /// The last query that has counted towards `tries` as a collision.
+    collided: u64,
     /// The highest promised round reported in a rejection.
     pub(super) seen: Round,
     /// Whether the put has been forwarded to the home seat. If that times out, this seat proposes it itself.
@@ -251,6 +253,8 @@ impl Hash for Attempt {
             due: _,
             // It matters only for large messages, which models do not have.
             since: _,
+            // It only shortens a backoff.
+            collided: _,
             position: _,
             ends: _,
             inquiries: _,
@@ -276,6 +280,7 @@ impl Attempt {
             pending: Vec::with_capacity(1),
             queued: Vec::new(),
             tries: 0,
+            collided: 0,
             seen: Round(0),
             forwarded: false,
             forwarders: Seats::default(),
@@ -427,6 +432,11 @@ impl Attempt {
             self.won_in_force = Some(request);
             self.in_force = self.in_force.max(1);
         }
+    }
+
+    /// Counts the current query as a failed try, once, however many acceptors refuse it.
+    pub(super) fn record_collision(&mut self) {
+        self.tries += u32::from(std::mem::replace(&mut self.collided, self.query) != self.query);
     }
 
     /// How long to wait for a quorum before retrying.

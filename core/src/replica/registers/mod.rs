@@ -54,7 +54,7 @@ use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use super::peers::Electorate;
-use super::policy::queue::Queues;
+use super::policy::queue::{Occupancy, Queues};
 use super::policy::routes;
 use super::policy::size::row_size;
 use super::runtime::{Context, Origin, Slot};
@@ -265,6 +265,12 @@ impl Registers {
     ) {
         if let Some(relayed) = self.queues.rivals.record(cx, electorate, (from, link), id, news) {
             cx.outbox.send(electorate.voter_links(), &relayed.about(id));
+        }
+        // A request that waits at a vacant key may be yielding to a place of this seat whose withdrawal was lost.
+        if matches!(news, Announcement::Waiting(Some(_)))
+            && let Some((_, Occupancy::Vacant)) = queueing::idle_state(self.records(), &self.attempts, id)
+        {
+            cx.outbox.send(&[link], &Announcement::Waiting(None).about(id));
         }
         if let Some(slot) = self.records().find(id) {
             self.attempts.wake_if_yielding(slot);

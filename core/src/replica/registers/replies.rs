@@ -234,7 +234,9 @@ impl ReplyHandler<'_> {
         if let Some(attempt) = self.attempts.running_mut(slot).filter(|attempt| attempt.due > Some(at))
             && self.cx.rules.no_wait_for_stragglers()
         {
-            attempt.tries += u32::from(matches!(attempt.stage, Stage::Proposing { .. }));
+            if matches!(attempt.stage, Stage::Proposing { .. }) {
+                attempt.record_collision();
+            }
             self.attempts.set_timer(slot, at);
         }
     }
@@ -242,7 +244,7 @@ impl ReplyHandler<'_> {
     fn back_off(&mut self, slot: Slot) {
         let delay = self.backoff(slot);
         let Some(attempt) = self.attempts.running_mut(slot) else { return };
-        attempt.tries += 1;
+        attempt.record_collision();
         self.attempts.start(self.cx, slot, Stage::BackingOff, delay);
     }
 

@@ -10,7 +10,7 @@
 //! 3. A swap that has lost is held too, so that its client computes one value per try. When it is the oldest it gets
 //!    its answer and the **turn**: its place lasts until the client's next try, or until the turn expires.
 //! 4. A seat yields to another for a few round trips beyond the announced turn, and then forgets that place. It
-//!    does so too if it has no request of its own.
+//!    does so too if it has no request of its own. A seat without a place tells one that waits at a vacant key.
 
 mod line;
 mod losses;
