@@ -18,10 +18,12 @@
 //! | [`stall`] | latency and throughput of whole nodes while a minority of seats is faulty |
 //! | `steady` | memory and stores of whole nodes under a load that never pauses |
 //! | `virtual_time` | the clock, network and disk of those whole nodes, shared with the core's tests |
+//! | `times`, `cache` | the comparison with a new cluster that ends each schedule |
 //! | [`paths`] | which rare paths were taken |
 //! | [`oracle`] | what must never happen |
 
 pub mod api;
+mod cache;
 pub mod dice;
 pub mod disk;
 pub mod oracle;
@@ -30,6 +32,7 @@ pub mod plan;
 pub mod rooms;
 pub mod stall;
 mod steady;
+mod times;
 #[path = "../../../core/tests/support/virtual_time.rs"]
 mod virtual_time;
 mod world;

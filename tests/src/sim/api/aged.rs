@@ -10,7 +10,8 @@ use paxoskv_core::{Cluster, Error, Opening, Storage};
 
 use super::keys::OLD_KEYS;
 use super::scenario::{SECOND, Scenario};
-use super::{Cache, Checked, Run, simulate};
+use super::{Checked, Run, simulate};
+use crate::sim::cache::Cache;
 
 /// The time for which an aged cluster was down before a schedule starts it.
 const DOWNTIME: u64 = 3_600 * SECOND;

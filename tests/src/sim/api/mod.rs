@@ -61,7 +61,6 @@ mod upgrade;
 use std::cell::{Cell, RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::panic::UnwindSafe;
 use std::pin::pin;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -72,10 +71,11 @@ use futures::executor::LocalSpawner;
 use futures::future::{Either, select, try_join, try_join_all};
 use futures::task::LocalSpawnExt;
 use paxoskv_core::memory::Network;
-use paxoskv_core::{Error, Rules, Session};
+use paxoskv_core::{Error, Session};
 
 use super::Report;
 use super::dice::Dice;
+use super::times::Times;
 use super::virtual_time::{VirtualTimer, World};
 use aged::Aged;
 use keys::Keys;
@@ -83,7 +83,6 @@ use network::Conditions;
 use nodes::Node;
 use oracle::Oracle;
 use scenario::{MS, Pattern, SECOND, Scenario};
-use timing::Times;
 
 /// A call may take this long, for the timeouts that detect faults, plus [`BOUND_PHASES`].
 const BOUND: u64 = 20 * SECOND;
@@ -112,24 +111,6 @@ struct Run {
     times: RefCell<Times>,
     violation: RefCell<Option<String>>,
     trace: bool,
-}
-
-/// The results of runs that many schedules share. They are computed once per process, with all rules.
-struct Cache<K, V: 'static>(Mutex<BTreeMap<K, &'static V>>);
-
-impl<K: Ord, V> Cache<K, V> {
-    const fn new() -> Self {
-        Self(Mutex::new(BTreeMap::new()))
-    }
-
-    fn get(&self, key: K, compute: impl FnOnce() -> Checked<V> + UnwindSafe) -> Checked<&'static V> {
-        let mut values = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(value) = values.get(&key) {
-            return Ok(value);
-        }
-        let value = Box::leak(Box::new(Rules::default().on_thread(compute)?));
-        Ok(*values.entry(key).or_insert(value))
-    }
 }
 
 /// Runs the schedule of one seed.

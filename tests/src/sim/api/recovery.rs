@@ -10,13 +10,10 @@ use super::keys::OLD_KEYS;
 use super::network::Fault;
 use super::progress::unless_expired;
 use super::scenario::{MS, SECOND};
-use super::timing::Times;
 use super::{Checked, Run, tolerated};
+use crate::sim::times::{SETTLING, Times};
 
-/// The time from when all seats are linked and the last client has stopped, until operations are timed.
-const SETTLING: u64 = 5 * SECOND;
-
-/// The same for a failover. A node keeps extended session times for ten minutes after its last slow reply.
+/// The wait before a failover is timed. A node keeps extended session times for ten minutes after a slow reply.
 const GRACE_SETTLING: u64 = 660 * SECOND;
 
 impl Run {
@@ -43,7 +40,7 @@ impl Run {
         } else if episode >= 10 && self.scenario.is_calm() {
             self.time_failover(node).await?;
         }
-        self.compare_times(new)
+        self.times.take().compare(new, self.scenario.delays.phase(), self.scenario.has_compaction)
     }
 
     fn any_of_all(&self) -> usize {

@@ -1,6 +1,5 @@
 //! The time of every kind of operation, compared with that in a new cluster.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -12,11 +11,9 @@ use super::embedded::{Request, Tenure};
 use super::keys::OLD_KEYS;
 use super::oracle::{Mode, Target};
 use super::scenario::{Delays, MS, SECOND, Scenario};
-use super::{Cache, Checked, Run, simulate};
-
-/// The longest time of each kind of operation.
-#[derive(Default)]
-pub(super) struct Times(BTreeMap<&'static str, u64>);
+use super::{Checked, Run, simulate};
+use crate::sim::cache::Cache;
+use crate::sim::times::Times;
 
 impl Times {
     /// The times of a new cluster with the nodes, links and disks of `scenario`.
@@ -41,21 +38,6 @@ impl Run {
         }
         self.time_failover(2).await?;
         Ok(self.times.take())
-    }
-
-    /// No operation so far has taken much longer than in a new cluster. A used key may need ballots and a backoff
-    /// where a new one takes the fast path. Where compactions never stop, an operation may also wait for one.
-    pub(super) fn compare_times(&self, new: &Times) -> Checked {
-        let phases = if self.scenario.has_compaction { 14 } else { 2 };
-        let allowance = 50 * MS + phases * self.scenario.delays.phase();
-        for (what, time) in self.times.take().0 {
-            let usual = new.0.get(what).copied().unwrap_or_default();
-            if time > 2 * usual + allowance {
-                let [time, usual] = [time, usual].map(Duration::from_micros);
-                return Err(format!("the past slows {what}: {time:?}, but {usual:?} in a new cluster"));
-            }
-        }
-        Ok(())
     }
 
     /// The locks and elections that the schedule has used.
@@ -143,8 +125,7 @@ impl Run {
         let result = self.bounded(what, 120 * SECOND, task).await?;
         let time = self.clock.micros() - began;
         self.log(format_args!("{what} takes {} ms", time / MS));
-        let mut times = self.times.borrow_mut();
-        times.0.entry(what).and_modify(|longest| *longest = time.max(*longest)).or_insert(time);
+        self.times.borrow_mut().record(what, time);
         Ok(result)
     }
 }

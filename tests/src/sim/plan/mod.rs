@@ -201,10 +201,14 @@ impl Plan {
         self.seed.is_multiple_of(5) && !self.double_seat
     }
 
-    /// The additional one-way delay between two hosts, in microseconds. Some seeds spread the hosts over two regions,
-    /// so that a minority is distant, and some over three.
+    /// Some seeds spread the hosts over two regions, so that a minority is distant, and some over three.
+    pub fn regions(&self) -> usize {
+        Dice::new(!self.seed).one_of([1, 1, 1, 1, 1, 1, 2, 3])
+    }
+
+    /// The additional one-way delay between two hosts, in microseconds.
     pub fn distance(&self, from: usize, to: usize) -> u64 {
-        let regions = Dice::new(!self.seed).one_of([1, 1, 1, 1, 1, 1, 2, 3]);
+        let regions = self.regions();
         if from % regions == to % regions { 0 } else { 6_000 }
     }
 

@@ -1,6 +1,6 @@
 //! Three seats, a spare and observers in virtual time, with stores whose rows can be counted.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -25,16 +25,23 @@ const RECORD: usize = 150;
 pub(super) struct Fleet {
     pub(super) world: World,
     pub(super) dice: Dice,
+    /// The one-way delay of all links, in microseconds.
+    pub(super) delay: u64,
+    /// Whether clients start no further rounds.
+    pub(super) is_idle: Rc<Cell<bool>>,
+    /// The number of the round that a client has started last.
+    pub(super) round: Rc<Cell<u32>>,
     nodes: BTreeMap<u8, (AbortHandle, Store, Cluster)>,
 }
 
 impl Fleet {
     pub(super) fn new(seed: u64) -> Self {
         let mut dice = Dice::new(seed);
-        let mut world = World::with_delay(Duration::from_millis(dice.one_of([1, 2, 10])));
+        let delay = dice.one_of([1_000, 2_000, 10_000]);
+        let mut world = World::with_delay(Duration::from_micros(delay));
         let keep_names_for = Duration::from_secs(dice.between(3, 5));
         world.settings = Settings { keep_names: 10, keep_names_for, ..Settings::default() };
-        Self { world, dice, nodes: BTreeMap::new() }
+        Self { world, dice, delay, is_idle: Rc::default(), round: Rc::default(), nodes: BTreeMap::new() }
     }
 
     pub(super) fn spawn(&self, task: impl Future + 'static) {

@@ -11,12 +11,14 @@ mod work;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::time::Duration;
 
 use alloc_metrics::thread_metrics;
 use futures::StreamExt;
 use paxoskv_core::{Cluster, Timer};
 
 use super::Report;
+use super::times::{SETTLING, Times};
 use fleet::{Fleet, SPARE};
 use work::{KINDS, SECOND, SKIPS_NAMES, VISITORS_KINDS, work};
 
@@ -84,6 +86,7 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
         periods.push(period);
     }
     compare(&periods[(periods.len() - 1) / 2], &periods[periods.len() - 1])
+        .and_then(|()| check_times(&mut fleet, &nodes, seed))
         .map_err(|what| format!("{what}\nplan: {fault:?} at seat {seat}"))?;
     let (steps, seconds, paths) =
         (fleet.world.steps, fleet.world.timer.now().as_secs(), super::paths::Taken::default());
@@ -95,6 +98,28 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
         seconds,
         paths,
     })
+}
+
+/// Ends the load, and compares the observer's times with those in a new cluster.
+fn check_times(fleet: &mut Fleet, nodes: &[Cluster], seed: u64) -> Result<(), String> {
+    fleet.is_idle.set(true);
+    let mut new = Fleet::new(seed);
+    let new_nodes: Vec<Cluster> = (1..=OBSERVER).map(|node| new.start(node)).collect();
+    time_work(fleet, nodes)?.compare(&time_work(&mut new, &new_nodes)?, 2 * fleet.delay, true)
+}
+
+fn time_work(fleet: &mut Fleet, nodes: &[Cluster]) -> Result<Times, String> {
+    fleet.pass(Duration::from_micros(SETTLING));
+    let mut times = Times::default();
+    for kind in 0..KINDS {
+        let (cluster, started) = (nodes[usize::from(OBSERVER) - 1].clone(), fleet.world.timer.micros());
+        let name = format!("{OBSERVER}/{kind}/{:04}", fleet.round.get());
+        let round = async move { work(&cluster, kind, &name).await };
+        let what = format!("work of kind {kind}");
+        fleet.world.run(round).map_err(|error| format!("{what} fails after the load: {error}"))?;
+        times.record(&what, fleet.world.timer.micros() - started);
+    }
+    Ok(times)
 }
 
 /// Whether only the heap has grown. A leak grows again if the run gets twice as long, unlike a queue after a peak.
@@ -152,8 +177,10 @@ fn load(fleet: &Fleet, cluster: &Cluster, node: u8, rounds: &Rc<Cell<[u32; KINDS
     fleet.spawn(cluster.with_quorum(cluster.watch("busy")).count());
     for kind in 0..KINDS {
         let (cluster, clock, rounds) = (cluster.clone(), fleet.world.timer.clone(), rounds.clone());
+        let (is_idle, round) = (fleet.is_idle.clone(), fleet.round.clone());
         fleet.spawn(async move {
-            for n in 0_u32.. {
+            for n in (0_u32..).take_while(|_| !is_idle.get()) {
+                round.set(n);
                 let result = work(&cluster, kind, &format!("{node}/{kind}/{n:04}")).await;
                 rounds.as_array_of_cells()[kind as usize].update(|done| done + u32::from(result.is_ok()));
                 clock.sleep_until(clock.now() + 3 * SECOND).await;

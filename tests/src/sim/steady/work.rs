@@ -31,7 +31,7 @@ pub(super) async fn work(cluster: &Cluster, kind: u32, name: &str) -> Result<(),
         ),
         3 => drop(cluster.put(name, &1).expires_in(SECOND).await?),
         4 => cluster.lock("contended").ttl(5 * SECOND).await?.release().await?,
-        5 => drop(cluster.get(name).wait().timeout(SECOND / 10).await),
+        5 => drop((cluster.get("busy").await?, cluster.get(name).wait().timeout(SECOND / 10).await)),
         6 => {
             cluster.keys("busy").try_next().await?;
             cluster.watch_prefix("busy").resume().try_next().await?;

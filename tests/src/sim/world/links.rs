@@ -147,7 +147,7 @@ impl World {
             let delay = if self.faulty && self.dice.chance(self.plan.late) {
                 self.dice.between(1_000, 1_500_000)
             } else {
-                self.dice.between(50, self.plan.delay) + self.plan.distance(from, to)
+                self.usual_time(50, self.plan.delay) + self.plan.distance(from, to)
             };
             let bytes = if left == 0 { std::mem::take(&mut frame) } else { frame.clone() };
             // The frames of a stalled direction arrive together and in order, as on a TCP connection.

@@ -11,6 +11,7 @@ mod phases;
 mod roster;
 mod sets;
 mod swaps;
+mod timing;
 mod ttl;
 mod versions;
 mod watchers;
@@ -34,6 +35,7 @@ use links::{Held, Link};
 use lister::Lister;
 use owners::Owners;
 use roster::Change;
+use timing::Stopwatch;
 use ttl::Tenants;
 use watchers::Watcher;
 use writes::Write;
@@ -142,6 +144,7 @@ pub(super) struct World {
     backups: Backups,
     watchers: Vec<Watcher>,
     lister: Lister,
+    stopwatch: Stopwatch,
     /// The change of the roster that is under way.
     change: Option<Change>,
     /// Whether to print what happens.
@@ -166,6 +169,7 @@ impl World {
             backups: Backups::default(),
             watchers: Vec::new(),
             lister: Lister::default(),
+            stopwatch: Stopwatch::default(),
             change: None,
             rules: plan.swarm.max_waiting.map_or(rules, |bytes| rules.with_max_waiting(bytes)),
             now: 0,
@@ -351,6 +355,11 @@ impl World {
         self.input(host, Input::Tick)
     }
 
+    /// The time of a frame or a write without faults. Timed operations get the longest, to rule out luck.
+    fn usual_time(&mut self, least: Micros, most: Micros) -> Micros {
+        if self.stopwatch.has_started() { most } else { self.dice.between(least, most) }
+    }
+
     fn hash(&mut self, word: u64) {
         self.digest = (self.digest.rotate_left(5) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     }
@@ -412,6 +421,12 @@ impl World {
             Output::Persist(batch) => self.persist(host, batch),
             Output::Send { link, frame } => self.send(host, link, frame)?,
             Output::Close { link, .. } => self.close(host, link),
+            Output::Reply { call, outcome } if self.stopwatch.awaits(call) => {
+                self.stopwatch.outcome = Some(outcome)
+            }
+            Output::Opened { call, result } if self.stopwatch.awaits(call) => {
+                self.stopwatch.opened = Some(result)
+            }
             Output::Reply { call, outcome } => self.replied(host, call, outcome)?,
             Output::Status(status) => {
                 self.check_given(host, &status);

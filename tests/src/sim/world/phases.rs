@@ -25,6 +25,7 @@ impl World {
         let healed = self.quiet_at.max(self.now);
         self.wait(self.now + self.plan.peace(), Self::unfinished_work)?;
         self.run_until(healed)?;
+        let idle_since = self.now;
         // An observer asks again up to 8 s after the last fault, or 30 s if its clock has jumped.
         let asked_again = healed + if self.plan.jump > 0 { 32 * SECOND } else { 10 * SECOND };
         // The last call may be an erase that has timed out. Seats wait for `finish_after` before they complete it.
@@ -47,6 +48,7 @@ impl World {
             world.lingering_lease().or_else(|| world.lagging_watcher()).or_else(|| world.lagging_seat())
         })?;
         self.check_history()?;
+        self.check_times(idle_since)?;
         Ok(Report {
             digest: self.digest,
             steps: self.steps,

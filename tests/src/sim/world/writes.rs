@@ -20,7 +20,7 @@ impl World {
                 self.dice.between(100_000, self.plan.swarm.slowest_write)
             }
             true if self.dice.chance(self.plan.slow_write) => self.dice.between(1_000, 400_000),
-            _ => self.dice.between(20, self.plan.write),
+            _ => self.usual_time(20, self.plan.write),
         };
         if self.trace {
             println!("{:>9} host {host} writes {} records in {delay}", self.now, batch.puts.len());
