@@ -1,11 +1,11 @@
 //! The nonces of latches, deadlines and TTL sessions (`docs/internals/protocol.md#ended-leases`).
 //!
-//! Stores record ended leases in pages of consecutive nonces. An observer may end only a few leases in its life, so it
-//! takes its first nonces from a seat, and shares that seat's pages with other observers.
+//! Stores record ended leases in pages of consecutive nonces, and keep each issuer's last page. So an observer takes
+//! its nonces from a seat, and shares that seat's pages with other observers.
 //!
-//! It takes 512 nonces in this way, in blocks that double in size. Each block costs a round trip. Nonces only have to
-//! be unique, so a seat counts from a random prefix at each start. An observer uses a prefix of its own if a nested
-//! claim needs a higher latch.
+//! Each block of nonces costs a round trip. Blocks double in size while they are used up, and shrink when they expire.
+//! Nonces only have to be unique, so a seat counts from a random prefix at each start. An observer uses a prefix of its
+//! own if a nested claim needs a higher latch, or if a seat's nonce turns out to have ended.
 
 use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -16,24 +16,24 @@ use crate::timer::Moment;
 use crate::types::{Error, Lease, NONCES_LAST, first_perishable};
 use crate::wire::{Op, Outcome};
 
-/// An observer that has used this many nonces fills pages of its own.
-const FROM_SEATS: u32 = 512;
+/// The most nonces in a block. Unused ones bring a seat closer to its next prefix, whose last page stays too.
+const MAX_BLOCK: u32 = 1 << 16;
 
 /// See the [module](self).
 pub(super) struct Nonces(Mutex<Supply>);
 
 struct Supply {
-    /// The next of this node's own perishable nonces.
-    own: u128,
+    /// The next of this node's own perishable nonces, unless it takes them from seats.
+    own: Option<u128>,
     /// The next of its nonces that never perish. They have the highest bit set, so they are above all others.
     lasting: u128,
     /// The unused nonces from a seat.
     block: Range<u128>,
     /// When they become too old to use.
     expires: Moment,
-    /// The number of nonces from seats that have been used.
+    /// The number of nonces from seats that have been used, halved for each block that has expired.
     used: u32,
-    /// The size of the next request. Only one request at a time is for more than one nonce.
+    /// The size of the next request. It is 1 from each request until the next reply.
     count: u32,
 }
 
@@ -42,11 +42,11 @@ impl Nonces {
         // The low 32 bits are a counter. The random prefix keeps this node's nonces distinct from other nodes'.
         let lasting = u128::from_be_bytes(random) & !u128::from(u32::MAX) | 1 << 127;
         Self(Mutex::new(Supply {
-            own: first_perishable(random, true),
+            own: has_seat.then(|| first_perishable(random, true)),
             lasting,
             block: 0..0,
             expires: Moment::default(),
-            used: if has_seat { FROM_SEATS } else { 0 },
+            used: 0,
             count: 1,
         }))
     }
@@ -57,21 +57,17 @@ impl Nonces {
 }
 
 impl Supply {
-    fn take_own(&mut self) -> u128 {
-        self.own = self.own.wrapping_add(1);
-        self.own.wrapping_sub(1)
-    }
-
     /// Returns a nonce, or else how many to request.
     fn take(&mut self, published: &Published) -> Result<u128, u32> {
-        if self.used >= FROM_SEATS {
-            return Ok(self.take_own());
+        if let Some(own) = &mut self.own {
+            return Ok(std::mem::replace(own, own.wrapping_add(1)));
         }
-        self.used += 1;
         // A call that starts without a quorum may wait for longer than its nonce would last.
-        if published.lacks_quorum() || !published.moment().is_before(self.expires) {
-            self.block = 0..0;
+        let is_usable = !published.lacks_quorum() && published.moment().is_before(self.expires);
+        if !is_usable && !self.block.is_empty() {
+            (self.block, self.used) = (0..0, self.used / 2);
         }
+        self.used = self.used.saturating_add(1);
         self.block.next().ok_or_else(|| std::mem::replace(&mut self.count, 1))
     }
 
@@ -81,7 +77,7 @@ impl Supply {
             self.expires = asked.after(NONCES_LAST / 2);
             self.block = first.saturating_add(1)..first.saturating_add(count.into());
         }
-        self.count = self.used;
+        self.count = self.used.min(MAX_BLOCK);
         first
     }
 }
@@ -114,16 +110,21 @@ impl Call {
     /// Moves to a new prefix. Ending a made-up session ID can make an issuer's next nonces look old, and so perish.
     pub(super) fn change_nonces(&self) {
         let own = first_perishable(self.cluster.random(), true);
-        let mut supply = self.cluster.shared.nonces.supply();
-        (supply.own, supply.used) = (own, FROM_SEATS);
+        self.cluster.shared.nonces.supply().own = Some(own);
     }
 
     /// Returns a new latch that sorts after `outer`, because the highest latch of an entry is taken for its claim's.
     pub(crate) async fn new_latch(&self, outer: Option<&Lease>) -> Result<Lease, Error> {
-        let latch = Lease::Latch { nonce: self.new_nonce().await? };
-        if Some(&latch) > outer {
-            return Ok(latch);
+        loop {
+            let latch = Lease::Latch { nonce: self.new_nonce().await? };
+            if Some(&latch) > outer {
+                return Ok(latch);
+            }
+            if self.cluster.shared.nonces.supply().own.is_some() {
+                return Ok(Lease::Latch { nonce: self.lasting_nonce() });
+            }
+            // A node's own nonces are above those from seats.
+            self.change_nonces();
         }
-        Ok(Lease::Latch { nonce: self.lasting_nonce() })
     }
 }

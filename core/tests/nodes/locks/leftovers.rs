@@ -111,6 +111,24 @@ fn a_process_that_shares_a_known_lock_leaves_nothing() {
 }
 
 #[test]
+fn a_process_with_many_leases_leaves_nothing() {
+    let process = |world: &mut World, _: &Cluster, n: u64| {
+        let node = world.named_observer(&format!("process {n}"), 4 + n as u8);
+        async move {
+            // Each of these takes a nonce before it fails, which is much faster than a write.
+            for _ in 0..1_000 {
+                node.put("key", &1).erasable().bound_to_key_in("$invalid", "key").await.unwrap_err();
+            }
+            node.put(&n, &1).erasable().await.unwrap();
+            node.erase(&n).await.unwrap();
+            node.leave().await;
+        }
+    };
+    let bytes = growth(process);
+    assert!(bytes < 10, "each leaves {bytes} bytes, and a page has over 160");
+}
+
+#[test]
 fn an_open_barrier_keeps_only_one_key() {
     let [few, many] =
         [1, 8].map(|parties| {
