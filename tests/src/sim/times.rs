@@ -8,6 +8,9 @@ use std::time::Duration;
 /// The time from the end of faults and load until operations are timed.
 pub(super) const SETTLING: u64 = 5_000_000;
 
+/// The phases of Paxos by which a compaction may delay an operation.
+pub(super) const COMPACTION_PHASES: u64 = 12;
+
 /// The longest time of each kind of operation.
 #[derive(Default)]
 pub(super) struct Times(BTreeMap<String, u64>);
@@ -22,7 +25,7 @@ impl Times {
     ///
     /// `phase` is the longest time of one phase of Paxos.
     pub(super) fn compare(&self, new: &Self, phase: u64, has_compaction: bool) -> Result<(), String> {
-        let allowance = 50_000 + phase * if has_compaction { 14 } else { 2 };
+        let allowance = 50_000 + phase * if has_compaction { 2 + COMPACTION_PHASES } else { 2 };
         for (what, &time) in &self.0 {
             let usual = new.0.get(what).copied().unwrap_or_default();
             if time > 2 * usual + allowance {

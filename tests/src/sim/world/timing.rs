@@ -12,7 +12,7 @@ use super::history::{LOCK, id};
 use super::{Micros, World};
 use crate::sim::cache::Cache;
 use crate::sim::plan::{LATE_ANSWERS, Plan};
-use crate::sim::times::{SETTLING, Times};
+use crate::sim::times::{COMPACTION_PHASES, SETTLING, Times};
 
 /// A call that takes this long has hung.
 const TIMEOUT: Micros = 60_000_000;
@@ -37,13 +37,13 @@ impl Stopwatch {
     }
 }
 
-/// The times of a new cluster with `seats`, and with the links, disks and compactions of `plan`.
+/// The times of a new cluster with `seats`, and with the links and disks of `plan`.
 fn new_times(plan: &Plan, seats: u8) -> Result<&'static Times, String> {
-    static TIMES: Cache<(u8, Micros, Micros, u64, usize), Times> = Cache::new();
-    let (delay, write, forget, regions) = (plan.delay, plan.write, plan.forget, plan.regions());
-    TIMES.get((seats, delay, write, forget, regions), || {
+    static TIMES: Cache<(u8, Micros, Micros, usize), Times> = Cache::new();
+    let (delay, write, regions) = (plan.delay, plan.write, plan.regions());
+    TIMES.get((seats, delay, write, regions), || {
         // The result must not depend on which schedule asks first.
-        let mut plan = Plan { seats, observers: 1, delay, write, forget, ..Plan::basic(LATE_ANSWERS) };
+        let mut plan = Plan { seats, observers: 1, delay, write, ..Plan::basic(LATE_ANSWERS) };
         while plan.regions() != regions {
             plan.seed += 1;
         }
@@ -75,8 +75,15 @@ impl World {
         let seats =
             self.hosts[host].status.as_ref().and_then(|status| u8::try_from(status.cluster_size).ok());
         let new = new_times(&self.plan, seats.ok_or("a host serves without a status")?)?;
-        let phase = 2 * (self.plan.delay + self.plan.distance(0, 1) + self.plan.write);
-        self.stopwatch.times.compare(new, phase, self.plan.forget > 0)
+        self.stopwatch.times.compare(new, self.phase(), self.plan.forget > 0)
+    }
+
+    fn phase(&self) -> Micros {
+        2 * (self.plan.delay + self.plan.distance(0, 1) + self.plan.write)
+    }
+
+    fn latest_epoch(&self) -> u64 {
+        self.hosts.iter().filter_map(|host| Some(host.status.as_ref()?.epoch.0)).max().unwrap_or(0)
     }
 
     fn time_operations(&mut self, host: usize, keys: &[u64]) -> Result<(), String> {
@@ -186,7 +193,7 @@ impl World {
         input: impl FnOnce(CallId) -> Input,
         answer: impl Fn(&mut Stopwatch) -> Option<T>,
     ) -> Result<T, String> {
-        let (call, started) = (self.clients.next_call(), self.now);
+        let (call, started, epoch) = (self.clients.next_call(), self.now, self.latest_epoch());
         self.stopwatch.call = Some(call);
         self.input(host, input(call))?;
         loop {
@@ -194,7 +201,10 @@ impl World {
                 if self.trace {
                     println!("{:>9} host {host}: {what} takes {} µs", self.now, self.now - started);
                 }
-                self.stopwatch.times.record(what, self.now - started);
+                // Some plans compact without a break, and the comparison allows for only one compaction.
+                let further =
+                    self.latest_epoch().saturating_sub(epoch + 1) * COMPACTION_PHASES * self.phase();
+                self.stopwatch.times.record(what, (self.now - started).saturating_sub(further));
                 return Ok(answer);
             }
             let next = self.queue.keys().next().map(|(at, _)| *at).filter(|at| *at < started + TIMEOUT);
