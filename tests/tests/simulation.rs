@@ -53,6 +53,12 @@ fn a_seed_is_the_same_run_every_time() {
     }
 }
 
+/// In this schedule, a pause times out while replies take a second.
+#[test]
+fn a_seat_takes_part_in_pauses_once_the_cluster_is_fast_again() {
+    sim::run(plan::HOT_KEYS + 2_217, Rules::default()).unwrap();
+}
+
 #[test]
 fn a_quarter_of_the_schedules_have_lasting_faults() {
     assert!((0..6_000).map(plan::nth).filter(|seed| plan::has_lasting_faults(*seed)).count() >= 1_500);

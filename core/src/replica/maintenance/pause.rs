@@ -58,8 +58,8 @@ impl Step {
 pub(crate) struct Pause {
     /// One for each coordinator that has a pause in progress.
     requests: Vec<Request>,
-    /// No new pause starts before this time.
-    not_before: Duration,
+    /// When a pause last timed out. The wait for the next follows the current pace, which may have recovered since.
+    timed_out_at: Option<Duration>,
     deferred: Vec<Deferred>,
     /// When this seat was frozen, or has last heard from that coordinator.
     frozen_since: Option<Duration>,
@@ -112,8 +112,9 @@ impl Pause {
                 self.frozen_since = self.frozen_since.and(Some(cx.now));
             }
         }
+        let may_start = self.timed_out_at.is_none_or(|at| cx.now >= at.saturating_add(max_pause(cx)));
         match (position, step) {
-            (None, Step::Drain | Step::DrainToFreeze) if cx.now >= self.not_before => {
+            (None, Step::Drain | Step::DrainToFreeze) if may_start => {
                 let is_for_compaction = step == Step::DrainToFreeze;
                 let request = Request {
                     from,
@@ -244,7 +245,7 @@ impl Pause {
         let before = self.requests.len();
         self.requests.retain(|request| cx.now < request.heard.saturating_add(max_pause(cx)));
         if self.requests.len() < before {
-            self.not_before = cx.after(max_pause(cx));
+            self.timed_out_at = Some(cx.now);
         }
         self.end_if_unwanted(registers)
     }
