@@ -4,7 +4,7 @@
 //!   others, but not both. A module and its own children may.
 //! * Layers: where the head of a `lib.rs` has a section `# Layers`, each module names only those of lower layers.
 //!   The table of the layers is that section: a block of text, the highest layer first, one a line.
-//! * Policy: `replica/policy` names nothing with which it could vote, decide or answer, and `registers` sets no timeout.
+//! * Policy: `replica/policy` names nothing with which it could vote, decide or answer. `registers` sets no timeout.
 //!
 //! Code that is for tests only may name everything. Any module may re-export its aliases from `deprecated`.
 
