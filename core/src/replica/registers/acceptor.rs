@@ -7,6 +7,7 @@ use super::swap::Swap;
 use super::table::Table;
 use super::undecided::UndecidedVotes;
 use crate::paxos::{Acceptor, AcceptorState, Answer, QueryId};
+use crate::replica::policy::timeouts;
 use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
 use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, Round, SwapId, Value};
 use crate::wire::{Horizons, Message, Undecided};
@@ -192,7 +193,7 @@ impl AcceptorHandler<'_> {
         let is_below_floor = self.table.records.lifted(slot, generation) > generation;
         let adopt = |acceptor: &mut Acceptor| acceptor.take_over(rules, generation, ballot, entry);
         if !is_below_floor && self.table.vote(rules, slot, adopt) == Some(true) {
-            self.undecided.add(slot, self.cx.after(self.cx.settings.finish_after));
+            self.undecided.add(slot, self.cx.after(timeouts::announcement(self.cx)));
             if !leases.is_empty() {
                 self.cx.emit(Event::Accepted(leases));
             }
