@@ -10,7 +10,7 @@ use paxoskv_core::SeatState;
 use super::{Checked, Run, SECOND};
 
 /// Shares are compared once a client has had this many turns.
-const TURNS: u64 = 24;
+const TURNS: u64 = 12;
 
 impl Run {
     /// No client gets less than half of another's share. Counting starts when each has had a turn, because a node may
@@ -28,19 +28,15 @@ impl Run {
         }
     }
 
-    /// After a cut, a half-open link blocks a new one until it times out. Clients are not equal before that.
-    pub(super) async fn until_no_seat_is_lost(&self) -> Checked {
+    /// Clients that never pause get even shares of sets.
+    pub(super) async fn check_set_rivals(&self) -> Checked {
+        // After a cut, a half-open link blocks a new one until it times out. Clients are not equal before that.
         let is_linked = |seat| {
             let status = self.at(seat).statuses().next().now_or_never().flatten();
             status.is_some_and(|status| status.seats.iter().all(|seat| seat.state != SeatState::Lost))
         };
         self.bounded("the links between seats", 0, self.until(|| (1..=self.scenario.seats).all(is_linked)))
-            .await
-    }
-
-    /// Clients that never pause get even shares of sets.
-    pub(super) async fn check_set_rivals(&self) -> Checked {
-        self.until_no_seat_is_lost().await?;
+            .await?;
         let shares = <[Cell<u64>; 5]>::default();
         // Only one of two regions has a quorum, so their clients are not equal.
         let mut equal = self.scenario.served();

@@ -29,9 +29,6 @@ impl Run {
         if near.is_empty() || self.scenario.is_slow() {
             return Ok(());
         }
-        if self.scenario.lasting.is_none() {
-            self.until_no_seat_is_lost().await?;
-        }
         let client = |modes: &[Mode]| {
             let mode = if target == Target::Election { Mode::Wait } else { self.pick(modes) };
             let clients =
