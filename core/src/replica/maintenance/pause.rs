@@ -242,6 +242,7 @@ impl Pause {
 
     /// Ends the pauses of silent coordinators, and returns the deferred proposals.
     pub(crate) fn tick(&mut self, cx: &Context, registers: &mut Registers) -> Vec<Deferred> {
+        self.timed_out_at.take_if(|at| cx.now >= at.saturating_add(max_pause(cx)));
         let before = self.requests.len();
         self.requests.retain(|request| cx.now < request.heard.saturating_add(max_pause(cx)));
         if self.requests.len() < before {
