@@ -2,7 +2,7 @@
 //!
 //! 1. A learned entry without leases never changes, so it answers every request.
 //! 2. An entry with leases answers the requests that arrived before the query in which a quorum found it in force.
-//!    Its revision must not have been replaced before they arrived.
+//!    Its revision must not have been replaced before they arrived, except for a swap that has won.
 //! 3. "Absent" answers the requests that arrived before the query in which a quorum found nothing, and the
 //!    gets for which a quorum was still in a generation that is now over.
 
@@ -178,10 +178,10 @@ pub(super) fn answer_from_quorum(
 
     let mut to_end: Vec<Lease> = Vec::new();
     retain(&mut attempt.pending, &mut |pending| {
-        if pending.joined >= query
-            || pending.fresh_from > Some(entry.revision())
-            || pending.is_set_aside(generation)
-        {
+        // A winner reports its own revision, so it does not matter whether `entry` has been replaced.
+        let has_won = pending.swap().is_some_and(|swap| swap.has_won_by(entry.version_in(generation)));
+        let is_outdated = pending.fresh_from > Some(entry.revision()) && !has_won;
+        if pending.joined >= query || is_outdated || pending.is_set_aside(generation) {
             return true;
         }
         let won = pending.entry().is_some_and(|own| own.request == entry.request);

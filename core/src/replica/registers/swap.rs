@@ -98,6 +98,12 @@ impl Swap {
         }
     }
 
+    /// Whether its value is known to be chosen, as `version` or as an earlier revision of that generation.
+    pub(super) fn has_won_by(&self, version: KeyVersion) -> bool {
+        let is_later = version.generation == self.expected.generation && version > self.expected;
+        self.fate == Fate::Chosen && self.value.is_some() && is_later
+    }
+
     /// The outcome of a swap that has won. `entry` is any revision of its generation.
     pub(super) fn victory(&self, entry: &Entry) -> Outcome {
         Outcome::Value {

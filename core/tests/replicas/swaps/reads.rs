@@ -41,6 +41,23 @@ fn a_busy_key_does_not_starve_a_slow_reader() {
 }
 
 #[test]
+fn a_winner_that_has_to_read_does_not_wait_for_the_next_revision() {
+    let mut world = with_key(World::default());
+    // Seat 3 misses the vote, so it does not know that its entry was in force.
+    world.arrives = Some(|_, to, message| match message {
+        Message::Accept { .. } => to != 3,
+        message => !matches!(message, Message::Read { .. }),
+    });
+    let (won, query) = world.capture(3, swap(0, 1), |message| matches!(message, Message::Read { .. }));
+    assert!(world.outcome(won).is_none());
+    world.arrives = Some(|_, _, message| matches!(message, Message::ReadReply { .. }));
+    world.call(1, swap(1, 2), None);
+    world.frame(3, 1, write_frame(&[query]));
+    assert!(world.has_won(won));
+    assert_eq!(world.revision_of(won), Some(1));
+}
+
+#[test]
 fn a_read_does_not_return_a_revision_that_was_never_in_force() {
     needs!(LeasesByRevision, |world| {
         let mut world = with_key(world);
