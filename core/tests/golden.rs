@@ -284,6 +284,10 @@ fn scan_messages() -> Vec<(&'static str, Message)> {
             "waiting",
             Message::Waiting { id: register().id, oldest: Some(Arrival { before: Generation(2), time: 7 }) },
         ),
+        (
+            "relayed waiting",
+            Message::RelayedWaiting { seat: Seat::new(2).unwrap(), id: register().id, oldest: None },
+        ),
         ("scan", Message::Scan { query, session, after: Some(id.clone()) }),
         ("scanned", Message::Scanned { query, epoch: Epoch(2), keys: vec![id] }),
     ]

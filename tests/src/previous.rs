@@ -29,5 +29,6 @@ fn is_newer(message: &Message) -> bool {
             | Message::Paths { .. }
             | Message::CopyAge { .. }
             | Message::Runs { .. }
+            | Message::RelayedWaiting { .. }
     )
 }

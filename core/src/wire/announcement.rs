@@ -1,13 +1,15 @@
 //! What seats tell each other about the queue of a busy key or a lock.
 
 use super::{Arrival, Message, Reservation};
-use crate::types::KeyId;
+use crate::types::{KeyId, Seat};
 
 /// A seat's news about its oldest request for a key.
 #[derive(Clone, Copy)]
 pub(crate) enum Announcement {
     /// The arrival of a request other than a swap, or `None` if none waits any more.
     Waiting(Option<Arrival>),
+    /// The same, passed on for a seat that has no link to the receiver.
+    RelayedWaiting(Seat, Option<Arrival>),
     Swap(Reservation),
 }
 
@@ -15,6 +17,7 @@ impl Announcement {
     pub(crate) fn about(self, id: &KeyId) -> Message {
         match self {
             Self::Waiting(oldest) => Message::Waiting { id: id.clone(), oldest },
+            Self::RelayedWaiting(seat, oldest) => Message::RelayedWaiting { seat, id: id.clone(), oldest },
             Self::Swap(reservation) => Message::Queued { id: id.clone(), reservation },
         }
     }

@@ -186,6 +186,15 @@ pub enum Message {
         /// The sender's oldest request for it, or `None` if none waits any more.
         oldest: Option<Arrival>,
     },
+    /// A [`Waiting`](Self::Waiting) from a seat that has no link to the receiver. Since version 10.
+    RelayedWaiting {
+        /// The seat that has sent it.
+        seat: Seat,
+        /// The key.
+        id: KeyId,
+        /// That seat's oldest request for it, or `None` if none waits any more.
+        oldest: Option<Arrival>,
+    },
     /// The sender has a seat but is still catching up, so other seats answer sooner. It drops proposals that were
     /// forwarded to it.
     Copying {},

@@ -67,6 +67,7 @@ wire_enum!(Message, "a message" {
     80 => Scan { query, session, after },
     81 => Scanned { query, epoch, keys },
     180 => Waiting { id, oldest },
+    181 => RelayedWaiting { seat, id, oldest },
     120 => Quotas { quotas, size },
     220 => Limits { limits },
     221 => Paths { direct, relayed },

@@ -11,7 +11,8 @@ pub(crate) const HAS_LIMITS: u32 = 10;
 /// The first protocol version with `Message::Paths`.
 pub(crate) const HAS_PATHS: u32 = 10;
 
-/// The first protocol version with `Message::Runs`. Two older copies of a store can pass for one process.
+/// The first protocol version with `Message::Runs` and `Message::RelayedWaiting`. Two older copies of a store can pass
+/// for one process.
 pub(crate) const HAS_RUNS: u32 = 10;
 
 /// The first protocol version with `Message::CopyAge`.

@@ -23,11 +23,13 @@ pub(super) fn messages() -> impl Strategy<Value = Message> {
     let list = prop_oneof![list, range];
     let page = (vec(listed(), 0..4), any::<bool>(), incarnation())
         .prop_map(|(items, more, synced)| Outcome::List { items, more, synced });
+    let arrival = (super::generation(), number())
+        .prop_map(|(before, time)| paxoskv_core::wire::Arrival { before, time });
     prop_oneof![
-        (super::key_id(), proptest::option::of((super::generation(), number()))).prop_map(|(id, oldest)| {
-            Message::Waiting {
-                id,
-                oldest: oldest.map(|(before, time)| paxoskv_core::wire::Arrival { before, time }),
+        (option::of(super::seat()), super::key_id(), option::of(arrival)).prop_map(|(seat, id, oldest)| {
+            match seat {
+                Some(seat) => Message::RelayedWaiting { seat, id, oldest },
+                None => Message::Waiting { id, oldest },
             }
         }),
         query().prop_map(|query| Message::Sync { query }),

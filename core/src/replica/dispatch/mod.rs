@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `frames` | Frames, and the messages that any peer may send |
 //! | `seats` | The messages that only a seat may send |
+//! | `queues` | Places in queues, also between seats that have no link |
 //! | `calls` | Client requests |
 //! | `timers` | Expired timers |
 //! | `hedging` | Probes, and the requests that wait for slow seats |
@@ -34,6 +35,7 @@ mod hedging;
 mod inspect;
 mod maintenance;
 mod progress;
+mod queues;
 mod quotas;
 mod seats;
 mod stopping;

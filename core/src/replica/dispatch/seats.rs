@@ -12,7 +12,7 @@ use crate::replica::reconfig::{Head, Part, bootstrap};
 use crate::replica::registers::{Query, Reply, Vote};
 use crate::replica::runtime::{Sender, Slot, Timer};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, KeyId, KeyVersion, Register, Seat, is_page};
+use crate::types::{Bootstrap, KeyVersion, Register, is_page};
 use crate::wire::{Announcement, EndedLeases, Message};
 
 impl Replica {
@@ -83,16 +83,15 @@ impl Replica {
                 Message::Waiting { id, oldest } => {
                     self.handle_announcement(from.seat, link, &id, Announcement::Waiting(oldest))
                 }
+                Message::RelayedWaiting { seat, id, oldest } => {
+                    self.handle_announcement(from.seat, link, &id, Announcement::RelayedWaiting(seat, oldest))
+                }
                 Message::Queued { id, reservation } => {
                     self.handle_announcement(from.seat, link, &id, Announcement::Swap(reservation))
                 }
                 message => self.handle_other(link, from, message),
             }
         }
-    }
-
-    fn handle_announcement(&mut self, from: Seat, link: LinkId, id: &KeyId, news: Announcement) {
-        self.registers.handle_announcement(&mut self.cx, self.peers.electorate(), (from, link), id, news);
     }
 
     /// Handles the proposals that a pause has deferred.
@@ -184,7 +183,10 @@ impl Replica {
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         match *message {
             Message::Decided { ref register, ballot, in_force } => {
-                registers.learner(cx).handle_decided(from, slot, register.clone(), 0, ballot, in_force);
+                let unlinked = self.unlinked_waiters(from.seat, slot);
+                let mut learner = self.registers.learner(&mut self.cx);
+                learner.handle_decided(from, slot, register.clone(), 0, ballot, in_force);
+                unlinked.into_iter().for_each(|link| self.relay_decision(link, slot, register));
             }
             Message::DecidedRevision { ref register, revision, ballot, in_force } => {
                 registers.learner(cx).handle_decided(

@@ -47,6 +47,22 @@ impl Peers {
         self.greeted().filter_map(|(name, link, _)| Some((name, link.report.as_ref()?)))
     }
 
+    /// The report of a seat's holder. It sends one only after it has accepted this node's `Hello`.
+    fn report_of(&self, seat: Seat) -> Option<&Report> {
+        self.links.get(&self.electorate.voter(seat)?)?.report.as_ref()
+    }
+
+    /// Whether this node's reports include a seat's holder.
+    pub(crate) fn reports_link_to(&self, seat: Seat) -> bool {
+        self.report_of(seat).is_some()
+    }
+
+    /// Whether `seat` reports no link to `other`, although both are linked to this node.
+    pub(crate) fn lacks_link(&self, seat: Seat, other: Seat) -> bool {
+        let reports = self.report_of(seat).zip(self.report_of(other));
+        seat != other && reports.is_some_and(|(seat, other)| !seat.linked.contains(&other.own))
+    }
+
     /// The runs that this node or one of its peers is linked to.
     fn known_runs(&self) -> impl Iterator<Item = &Run> {
         self.reports().flat_map(|(_, report)| report.linked.iter().chain([&report.own]))

@@ -277,6 +277,20 @@ impl Registers {
         }
     }
 
+    /// Whether another seat has a place in any queue.
+    pub(crate) fn has_rivals(&self) -> bool {
+        !self.queues.rivals.is_empty()
+    }
+
+    /// Whether a seat waits for a claim that a decision in `slot` takes or frees.
+    pub(crate) fn is_awaited_by(&self, slot: Slot, seat: Seat) -> bool {
+        let records = self.records();
+        let keys =
+            records.lease_of_end(slot).map_or_else(|| vec![slot], |lease| self.table.leases.keys(&lease));
+        let mut ids = keys.iter().filter_map(|key| records.id(*key));
+        ids.any(|id| id.is_claim() && self.queues.rivals.includes(id, seat))
+    }
+
     /// Tells the seats that have just been linked of this seat's places, so that their requests do not overtake those.
     pub(crate) fn repeat_places(&mut self, cx: &mut Context, electorate: &Electorate) {
         let told = std::mem::replace(&mut self.queues.told, electorate.voter_links().to_vec());

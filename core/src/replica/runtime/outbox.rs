@@ -335,6 +335,7 @@ fn depends_on_store(message: &Message) -> bool {
         | Message::Removed { .. }
         | Message::Runs { .. }
         | Message::Waiting { .. }
+        | Message::RelayedWaiting { .. }
         | Message::Copying {}
         | Message::Voting { .. }
         | Message::Goodbye {}

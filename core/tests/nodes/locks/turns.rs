@@ -102,6 +102,21 @@ fn equal_clients_get_equal_shares() {
     assert!(Rules::without(Rule::SeatsTakeTurns).fail(|| schedule(Way::Lock, &[1, 1, 1, 2, 3, OBSERVER])));
 }
 
+#[test]
+fn shares_are_equal_between_seats_that_have_no_link() {
+    for way in [Way::Lock, Way::Ttl, Way::Shared, Way::Election, Way::Http] {
+        for [one, other] in [[1, 2], [2, 3], [3, 1]] {
+            let mut site = Site::new();
+            site.cut(one, [other]);
+            site.pass(10_000);
+            let counts = rivals(&mut site, way, &[one, one, other]);
+            site.until(|| counts.borrow().contains(&16));
+            let is_fair = counts.borrow().iter().all(|count| *count >= 14);
+            assert!(is_fair, "{way:?} at {one} and {other}: {counts:?}");
+        }
+    }
+}
+
 fn with_distant(host: u8) -> Site {
     let delay = move |from: &str, to: &str, _: &mut Event| {
         Duration::from_millis(if [from, to].contains(&&*host.to_string()) { 74 } else { 0 })

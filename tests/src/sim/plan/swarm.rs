@@ -73,7 +73,7 @@ impl Class {
             M::Promise { .. } | M::Rejected { .. } => Self::Promise,
             M::ReadReply { .. } => Self::ReadReply,
             M::Accept { ballot, .. } if ballot.round == Round(0) => Self::FastProposal,
-            M::Waiting { .. } => Self::Request,
+            M::Waiting { .. } | M::RelayedWaiting { .. } => Self::Request,
             M::Accepted { .. } | M::ShareVote { .. } | M::Voted { .. } => Self::Vote,
             M::Accept { .. } | M::Forward { .. } | M::Contended { .. } | M::Queued { .. } => Self::Proposal,
             M::Decided { .. } | M::DecidedRevision { .. } | M::Chosen { .. } | M::Stale { .. } => {

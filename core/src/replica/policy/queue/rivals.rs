@@ -88,7 +88,12 @@ impl Rivals {
         news: Announcement,
     ) -> Option<Announcement> {
         match news {
-            Announcement::Waiting(oldest) => self.record_waiting(cx, from, link, id, oldest),
+            Announcement::Waiting(oldest) => self.record_waiting(cx, from, Some(link), id, oldest),
+            // The seat may have linked since, and announced a new place itself.
+            Announcement::RelayedWaiting(seat, None) => {
+                self.remove(cx, id, &|rival| rival.seat == seat && rival.link.is_none());
+            }
+            Announcement::RelayedWaiting(seat, oldest) => self.record_waiting(cx, seat, None, id, oldest),
             Announcement::Swap(place) if place.seat == from => {
                 self.record_swap(cx, Some(link), id, &place);
                 return place.relay.then_some(Announcement::Swap(Reservation { relay: false, ..place }));
@@ -105,14 +110,13 @@ impl Rivals {
         &mut self,
         cx: &Context,
         seat: Seat,
-        link: LinkId,
+        link: Option<LinkId>,
         id: &KeyId,
         oldest: Option<Arrival>,
     ) {
         self.remove(cx, id, &|rival| rival.seat == seat);
         if let Some(contender) = oldest.map(Contender::Put) {
-            let (link, turn_ends) = (Some(link), cx.now);
-            self.add(cx, id, Rival { seat, link, contender, swap: None, turn_ends, idle: None });
+            self.add(cx, id, Rival { seat, link, contender, swap: None, turn_ends: cx.now, idle: None });
         }
     }
 
@@ -163,6 +167,15 @@ impl Rivals {
     /// The number of other seats that have a place at a key.
     pub(crate) fn count(&self, id: &KeyId) -> usize {
         self.by_key.get(id).map_or(0, Vec::len)
+    }
+
+    /// Whether a seat has a place at a key.
+    pub(crate) fn includes(&self, id: &KeyId, seat: Seat) -> bool {
+        self.by_key.get(id).is_some_and(|rivals| rivals.iter().any(|rival| rival.seat == seat))
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_key.is_empty()
     }
 
     /// The latest time among a key's places, or `None` if it has none. Drops those that have won or lost their link.
