@@ -22,6 +22,13 @@ def filter_failure(context, failure, case, response):
     # Nor that a claim takes `timeout` only with a short `wait`.
     if "timeout" in (case.query or {}) and response.status_code == 400 and "use wait to limit" in response.text:
         return False
+    # Nor that JSON in a key or a value must fit CBOR exactly.
+    if response.status_code == 400 and "quote it to make it a string" in response.text:
+        return False
+    # Nor that `bound_to_bucket` is checked only together with `bound_to`.
+    is_reserved = str((case.query or {}).get("bound_to_bucket")).startswith("$")
+    if is_reserved and response.status_code == 400 and "is reserved" in response.text:
+        return False
     # Nor that a listing takes only one of these.
     has_both = all(name in (case.query or {}) for name in ("consistent", "local"))
     if has_both and response.status_code == 400 and "both consistent and local" in response.text:

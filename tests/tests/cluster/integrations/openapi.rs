@@ -9,8 +9,7 @@ use paxoskv_tests::processes::Cluster;
 #[test]
 fn a_node_answers_whatever_its_description_permits_as_it_says() {
     let cluster = Cluster::up(&[]);
-    let url = format!("http://{}", cluster.address(1));
-    check(&cluster, &[&format!("{url}/openapi.json")]);
+    check(&cluster, &[&format!("http://{}/openapi.json", cluster.address(1))]);
 
     // Most generated writes have every optional parameter, so the other kinds need runs without them.
     let mut description = ask(&cluster.address(1), "GET /openapi.json", &[], b"").json();
@@ -20,6 +19,9 @@ fn a_node_answers_whatever_its_description_permits_as_it_says() {
                 description["paths"]["/v1/kv/{key}"][method]["parameters"].as_array_mut().unwrap();
             parameters.retain(|parameter| names.iter().all(|name| parameter["name"] != *name));
         }
+        // Replies decide which requests follow, so keys that expire after an earlier run would make those vary.
+        let cluster = Cluster::up(&[]);
+        let url = format!("http://{}", cluster.address(1));
         std::fs::write(cluster.folder().join("reduced.json"), description.to_string()).unwrap();
         check(&cluster, &["reduced.json", "--url", &url, "--include-path-regex", "^/v1/kv"]);
     }
@@ -37,5 +39,7 @@ fn check(cluster: &Cluster, arguments: &[&str]) {
         .current_dir(cluster.folder())
         .output()
         .unwrap_or_else(|e| panic!("schemathesis does not start: {e}; `cargo xtask setup` installs it"));
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    let report = String::from_utf8_lossy(&output.stdout);
+    let findings = &report[report.find("=====").unwrap_or(0)..];
+    assert!(output.status.success(), "{arguments:?}: {findings}");
 }
