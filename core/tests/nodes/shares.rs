@@ -32,29 +32,41 @@ fn loops_of_swaps_with_ids_get_equal_shares() {
     assert!(shares.iter().all(|own| shares.iter().all(|other| 2 * own > *other)), "{shares:?}");
 }
 
+/// The sets of two nodes that never pause, over links with jitter. Node 0 is an observer.
+fn shares_of_sets(pair: [usize; 2]) -> [u32; 2] {
+    let mut world = World::with_delay(Duration::ZERO);
+    let mut delays = std::iter::successors(Some(1), |delay| Some(delay * 75 % 2_003));
+    world.network.intercept(move |_, _, _| Duration::from_micros(delays.next().unwrap()));
+    let seats = [1, 2, 3].map(|seat| world.seat(seat));
+    let nodes = pair.map(|node| if node == 0 { world.observer() } else { seats[node - 1].clone() });
+    world.pass(Duration::from_secs(3));
+    let shares = nodes.map(|node| {
+        let share = Rc::new(Cell::new(0));
+        let own = share.clone();
+        world.begin(async move {
+            while node.set("key", &1).await.is_ok() {
+                own.set(own.get() + 1);
+            }
+        });
+        share
+    });
+    world.pass(Duration::from_secs(2));
+    shares.map(|share| share.get())
+}
+
 /// The home seat learns each decision first. Two of the three pairs include it.
 #[test]
 fn the_home_seat_and_another_get_similar_shares_of_sets() {
-    for pair in [[0, 1], [0, 2], [1, 2]] {
-        let mut world = World::with_delay(Duration::ZERO);
-        let mut delays = std::iter::successors(Some(1), |delay| Some(delay * 75 % 2_003));
-        world.network.intercept(move |_, _, _| Duration::from_micros(delays.next().unwrap()));
-        let seats = [1, 2, 3].map(|seat| world.seat(seat));
-        world.pass(Duration::from_secs(3));
-        let shares = pair.map(|at| {
-            let (seat, share) = (seats[at].clone(), Rc::new(Cell::new(0)));
-            let own = share.clone();
-            world.begin(async move {
-                while seat.set("key", &1).await.is_ok() {
-                    own.set(own.get() + 1);
-                }
-            });
-            share
-        });
-        world.pass(Duration::from_secs(2));
-        let [one, other] = shares.map(|share| share.get());
+    for pair in [[1, 2], [1, 3], [2, 3]] {
+        let [one, other] = shares_of_sets(pair);
         assert!(5 * one > 4 * other && 5 * other > 4 * one, "{pair:?}: {one} and {other}");
     }
+}
+
+#[test]
+fn a_seat_and_an_observer_get_similar_shares_of_sets() {
+    let shares = [1, 2, 3].map(|seat| shares_of_sets([0, seat]));
+    assert!(shares.iter().all(|[one, other]| 3 * one > 2 * other && 3 * other > 2 * one), "{shares:?}");
 }
 
 /// A seat must not hear that a rival has left the queue before it knows what that rival wrote.

@@ -32,6 +32,8 @@ pub(crate) struct Line {
     /// When the wait of the held requests ends, at the latest.
     until: Option<Duration>,
     turn: Option<Box<Turn>>,
+    /// The turn that an observer has used for a swap which has yet to win.
+    used_turn: Option<Box<Turn>>,
     announced: Option<Box<Announced>>,
 }
 
@@ -90,11 +92,13 @@ impl Line {
     /// Ends the turn of a request that was cancelled before its answer.
     pub(crate) fn cancel(&mut self, origin: Origin) {
         self.turn.take_if(|turn| turn.origin == origin);
+        self.used_turn.take_if(|turn| turn.origin == origin);
     }
 
     /// Ends the turn of an observer's client.
     pub(crate) fn link_lost(&mut self, link: LinkId) {
         self.turn.take_if(|turn| link_of(turn.origin) == Some(link) && !turn.place.outlasts_links);
+        self.used_turn.take_if(|turn| link_of(turn.origin) == Some(link));
     }
 
     /// Gives places to the requests that need one. Call this before [`review`](Self::review).
@@ -155,13 +159,17 @@ impl Line {
         wish: Wish,
         request: &mut impl Request,
     ) {
-        let link = link_of(request.origin());
-        let place = request.place_mut();
+        let origin = request.origin();
+        let (link, place) = (link_of(origin), request.place_mut());
         match wish {
             Wish::Swap { id, kind, expected, .. } => {
-                self.turn.take_if(|turn| turn.place.swap.shares_lane(id));
                 if let Some((arrival, tries)) = queues.losses.resume(cx, key.id, id, kind, expected) {
                     (place.arrival, place.tries) = (Some(arrival), tries);
+                }
+                if let Some(mut turn) = self.turn.take_if(|turn| turn.place.swap.shares_lane(id)) {
+                    turn.place = SwapPlace::new(turn.place.arrival, id, place.tries, Duration::ZERO);
+                    turn.origin = origin;
+                    self.used_turn = link.and(Some(turn));
                 }
                 // An observer that has moved to this seat keeps its place.
                 if let Some(time) = queues.rivals.take_place(cx, key.id, id) {
@@ -243,6 +251,7 @@ impl Line {
         key: KeyState<'_>,
         requests: &mut [impl Request],
     ) -> Option<SwapPlace> {
+        self.wait_for_winner(cx, queues, key, requests);
         let mut first = self.turn.as_ref().map(|turn| turn.place);
         for request in requests.iter() {
             let (wish, place) = (request.wish(key), request.place());
@@ -287,6 +296,27 @@ impl Line {
             }
         }
         first
+    }
+
+    /// Extends an observer's turn while the news of its win travels, if its only rival is this node, which would
+    /// otherwise write twice before the observer has queued again. A plain swap reads after a loss, so it has no lead.
+    fn wait_for_winner(
+        &mut self,
+        cx: &Context,
+        queues: &Queues,
+        key: KeyState<'_>,
+        requests: &[impl Request],
+    ) {
+        let winner = key.learned.map(|entry| SwapId::from(entry.writer()));
+        if let Some(mut turn) = self.used_turn.take_if(|turn| Some(turn.place.swap) == winner)
+            && let [rival] = requests
+            && link_of(rival.origin()).is_none()
+            && matches!(rival.wish(key), Wish::Swap { kind, .. } if kind != SwapKind::Plain)
+            && queues.rivals.count(key.id) == 0
+        {
+            (turn.since, turn.max_wait) = (cx.now, cx.probes.round_trip().min(cx.recent_pace()) / 2);
+            self.turn.get_or_insert(turn);
+        }
     }
 
     /// At a vacant key, holds all puts but the oldest, and that too if any other request is older.
