@@ -14,6 +14,16 @@ pub(crate) enum Announcement {
 }
 
 impl Announcement {
+    /// The inverse of [`about`](Self::about).
+    pub(crate) fn of(message: &Message) -> Option<(&KeyId, Self)> {
+        match message {
+            Message::Waiting { id, oldest } => Some((id, Self::Waiting(*oldest))),
+            Message::RelayedWaiting { seat, id, oldest } => Some((id, Self::RelayedWaiting(*seat, *oldest))),
+            Message::Queued { id, reservation } => Some((id, Self::Swap(*reservation))),
+            _ => None,
+        }
+    }
+
     pub(crate) fn about(self, id: &KeyId) -> Message {
         match self {
             Self::Waiting(oldest) => Message::Waiting { id: id.clone(), oldest },

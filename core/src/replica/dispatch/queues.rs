@@ -6,11 +6,12 @@
 use crate::replica::Replica;
 use crate::replica::runtime::Slot;
 use crate::transport::LinkId;
-use crate::types::{KeyId, Register, Seat};
+use crate::types::{Register, Seat};
 use crate::wire::{Announcement, Message};
 
 impl Replica {
-    pub(super) fn handle_announcement(&mut self, from: Seat, link: LinkId, id: &KeyId, news: Announcement) {
+    pub(super) fn handle_announcement(&mut self, from: Seat, link: LinkId, message: &Message) {
+        let Some((id, news)) = Announcement::of(message) else { return };
         let electorate = self.peers.electorate();
         match news {
             Announcement::Waiting(oldest) if id.is_claim() => {

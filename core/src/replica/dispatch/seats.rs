@@ -13,7 +13,7 @@ use crate::replica::registers::{Query, Reply, Vote};
 use crate::replica::runtime::{Sender, Slot, Timer};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, KeyVersion, Register, is_page};
-use crate::wire::{Announcement, EndedLeases, Message};
+use crate::wire::{EndedLeases, Message};
 
 impl Replica {
     /// Borrows the message, which is too large to move from call to call, and may take its contents.
@@ -80,15 +80,9 @@ impl Replica {
                 message @ (Message::Compare { .. } | Message::Digests { .. }) => {
                     self.handle_comparison(link, message)
                 }
-                Message::Waiting { id, oldest } => {
-                    self.handle_announcement(from.seat, link, &id, Announcement::Waiting(oldest))
-                }
-                Message::RelayedWaiting { seat, id, oldest } => {
-                    self.handle_announcement(from.seat, link, &id, Announcement::RelayedWaiting(seat, oldest))
-                }
-                Message::Queued { id, reservation } => {
-                    self.handle_announcement(from.seat, link, &id, Announcement::Swap(reservation))
-                }
+                message @ (Message::Waiting { .. }
+                | Message::RelayedWaiting { .. }
+                | Message::Queued { .. }) => self.handle_announcement(from.seat, link, &message),
                 message => self.handle_other(link, from, message),
             }
         }
