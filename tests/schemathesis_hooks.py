@@ -1,11 +1,16 @@
 """The refusals of valid requests that schemathesis cannot derive from the OpenAPI description."""
 
 import schemathesis
+from schemathesis.core.failures import ServerError
 from schemathesis.openapi.checks import RejectedPositiveData
 
 
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
+    # A generated session has no owner, and a generated deadline can be near, so either may end during the write.
+    if isinstance(failure, ServerError) and response.status_code == 504:
+        names_lease = any(name in (case.query or {}) for name in ("session", "until"))
+        return not (names_lease and response.json()["code"] == "LeaseEnded")
     if not isinstance(failure, RejectedPositiveData):
         return True
     # Schemathesis does not speak WebSocket.
