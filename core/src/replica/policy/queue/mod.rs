@@ -9,6 +9,7 @@
 //!    older request does. Reads, and entries that other seats forward, are never held.
 //! 3. A swap that has lost is held too, so that its client computes one value per try. When it is the oldest it gets
 //!    its answer and the **turn**: its place lasts until the client's next try, or until the turn expires.
+//!    An observer whose only rival is its seat keeps the turn for half a round trip after its win.
 //! 4. A seat yields to another for a few round trips beyond the announced turn, and then forgets that place. It
 //!    does so too if it has no request of its own. A seat without a place tells one that waits at a vacant key.
 
