@@ -169,6 +169,19 @@ impl Swap {
 mod tests {
     use super::*;
 
+    /// A receipt can arrive before its revision. An outdated read would then report the winner as a loser.
+    #[test]
+    fn only_a_chosen_value_at_a_later_revision_counts_as_won() {
+        let expected = KeyVersion::default();
+        let open = Swap::new(expected, Some(Value::yes()), RequestId([1; 16]), true);
+        let chosen = Swap { fate: Fate::Chosen, ..open.clone() };
+        assert!(chosen.has_won_by(expected.next()));
+        assert!(!chosen.has_won_by(expected));
+        assert!(!chosen.has_won_by(KeyVersion { generation: Generation(1), revision: 1 }));
+        assert!(!open.has_won_by(expected.next()));
+        assert!(!Swap { value: None, ..chosen }.has_won_by(expected.next()));
+    }
+
     /// A seat that learns a later revision during the read never settles the fate.
     #[test]
     fn an_unmarked_duplicate_that_reads_its_own_revision_has_won() {
