@@ -12,6 +12,9 @@ const GRACE = 1_000;
 const POLL = 1_000;
 const TIMEOUT = 3_000;
 
+/** Replaces `POLL` during `GRACE`, which a single negative answer would otherwise outlast. */
+const RECHECK = 200;
+
 /** @typedef {import("./tab.js").Tab} Tab */
 /** @typedef {{ watches: number, hasQuorum: boolean }} Poll */
 
@@ -27,11 +30,13 @@ const polls = new WeakMap();
 async function keepAsking(tab, poll) {
   polls.set(tab, poll);
   const timeout = new AdaptiveTimeout(TIMEOUT);
+  let negatives = 0;
   while (poll.watches > 0 && !tab.leaving.aborted) {
     const failed = (/** @type {{ code: string }} */ { code }) => ({ quorum: code === "Overloaded" && poll.hasQuorum });
     poll.hasQuorum = (await timeout.run((time) => tab.call((core) => core.status(time))).catch(failed)).quorum;
     tab.changes.notify();
-    await clock.sleep(POLL, tab.leaving);
+    negatives = poll.hasQuorum ? 0 : negatives + 1;
+    await clock.sleep(negatives > 0 && negatives * RECHECK <= GRACE ? RECHECK : POLL, tab.leaving);
   }
   polls.delete(tab);
 }
