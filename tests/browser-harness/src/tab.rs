@@ -3,12 +3,15 @@
 use std::cell::Cell;
 use std::fmt;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Instant;
 
 use serde_json::{Value as Json, json};
+use thirtyfour::error::WebDriverError;
+use thirtyfour::error::WebDriverErrorInner::ElementNotInteractable;
 use thirtyfour::prelude::By;
 use thirtyfour::{TypingData, WindowHandle};
 
-use super::{Browser, site};
+use super::{Browser, PATIENCE, site};
 
 /// A tab of a browser. It stays open until it is closed, or the browser ends.
 pub struct Tab {
@@ -116,11 +119,20 @@ impl Tab {
         self.browser.switch(&self.window);
     }
 
-    /// Clicks on the element of a CSS selector, which must be clickable.
+    /// Clicks on the element of a CSS selector. Like a user, it waits while that is hidden.
     #[track_caller]
     pub fn click(&self, what: &str) {
         self.browser.switch(&self.window);
-        self.browser.drive(async |session| session.find(By::Css(what)).await?.click().await);
+        let deadline = Instant::now() + PATIENCE;
+        let is_hidden = |error: &WebDriverError| matches!(error.as_inner(), ElementNotInteractable(_));
+        self.browser.drive(async |session| {
+            loop {
+                match session.find(By::Css(what)).await?.click().await {
+                    Err(error) if is_hidden(&error) && Instant::now() < deadline => {}
+                    result => return result,
+                }
+            }
+        });
     }
 
     /// Replaces the text of a field, key by key.

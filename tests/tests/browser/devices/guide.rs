@@ -16,8 +16,8 @@ use crate::demo::page::cell;
 
 const GUIDE: &str = include_str!("../../../../docs/start/devices.md");
 
-/// How long a room keeps an absent device's seat by default.
-const REPLACE_AFTER: Duration = Duration::from_secs(5);
+/// How long a room without a standby keeps an absent device's seat by default.
+const SHRINK_AFTER: Duration = Duration::from_secs(5);
 
 fn between(start: &str, end: &str) -> &'static str {
     GUIDE.split_once(start).unwrap().1.split_once(end).unwrap().0
@@ -151,10 +151,12 @@ fn agree(tabs @ [first, second, third]: [&Tab; 3]) {
     second.reload();
     let after = own_seat(second);
     // A slower reload may cost the seat. `page.rs` checks this without a time limit, in a room whose seats stay.
-    if start.elapsed() < REPLACE_AFTER {
+    if start.elapsed() < SHRINK_AFTER {
         assert_eq!(after, before);
     }
     second.shows(&cell("leader", ".shown"), "anna");
+    // It campaigns under this name.
+    second.shows("#me-is:not([hidden])", "");
 
     let granted = ["This device holds printer", "This device is the leader"];
     for (tab, [lock, election]) in [(first, granted), (second, ["Waiting", "Campaigning"])] {
