@@ -41,11 +41,20 @@ export class Identity {
   }
 }
 
+/**
+ * In a busy page, the timer can fire before even a free lock is granted, so the first attempt has none.
+ *
+ * @type {(lock: string, patience: number) => Promise<{ release(): void } | undefined>}
+ */
+async function reclaim(lock, patience) {
+  const wait = (/** @type {AbortSignal} */ signal) => acquire(lock, { signal });
+  return (await acquire(lock, { ifAvailable: true })) ?? clock.within(patience, ignore, wait).catch(ignore);
+}
+
 /** @type {(name: string, patience: number) => Promise<{ number: number, release(): void }>} */
 async function takeNumber(name, patience) {
   const previous = sessionStorage.getItem(name);
-  const wait = (/** @type {AbortSignal} */ signal) => acquire(`${name}/${previous}`, { signal });
-  const kept = previous && (await clock.within(patience, ignore, wait).catch(ignore));
+  const kept = previous && (await reclaim(`${name}/${previous}`, patience));
   if (kept) return { number: Number(previous), release: kept.release };
   for (let number = 0; ; number++) {
     sessionStorage.setItem(name, String(number));

@@ -55,6 +55,14 @@ fn a_member_keeps_its_id(kind: Kind) {
     let second = join(&tabs[1], &ticket);
     assert!(!ids.contains(&second));
     tabs[1].reload();
+    // The page is so busy that it gets the free lock only after it would have stopped waiting for a held one.
+    tabs[1].run(
+        "const request = navigator.locks.request.bind(navigator.locks);
+         navigator.locks.request = async (name, ...rest) => {
+           if (name.startsWith('paxoskv/tab-')) await new Promise((later) => setTimeout(later, 1200));
+           return request(name, ...rest);
+         }",
+    );
     assert_eq!(join(&tabs[1], &ticket), second);
     assert!(ids.contains(&join(&browser.tab(&sites[1]), &ticket)), "a new tab gets the first ID again");
 }
