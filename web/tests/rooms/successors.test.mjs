@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 
+import { tabOf } from "../../pkg/member/cluster.js";
 import { until, world } from "./world.mjs";
 
 const SUITE = { concurrency: true, timeout: 240_000 };
@@ -11,6 +12,8 @@ const STAYING = { replaceAfter: 600_000, handOver: false };
 const leave = (...devices) => Promise.all(devices.map(({ room }) => room.leave()));
 const score = async ({ room }) => (await room.get("score")).value;
 const successorOf = async ({ room }) => (await room.successors().next()).value.ticket;
+/** On a busy machine, `join` may stop waiting for this. */
+const getsCopy = ({ room }) => until(() => tabOf(room).spare.summary.hasCopy);
 
 /** A room whose only seat has gone. Two guests have been there in turn, and their copies have the scores 1 and 2. */
 async function stopped(t) {
@@ -19,6 +22,7 @@ async function stopped(t) {
   for (const value of [1, 2]) {
     await host.room.set("score", value);
     guests.push(await open());
+    await getsCopy(guests.at(-1));
     await leave(guests.at(-1));
     await until(async () => (await host.room.status()).seats.length === 1);
   }
@@ -57,6 +61,7 @@ function ordinaryRecoveries() {
     await (await move(first, "recover")).set("score", 3);
     await successorOf(second);
     await move(second, "follow");
+    await getsCopy(second);
     await leave(first);
     const { ticket } = await move(second, "recover");
     await leave(second);
