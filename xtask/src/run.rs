@@ -2,15 +2,18 @@
 
 use std::collections::VecDeque;
 use std::ffi::OsStr;
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
-use std::sync::Mutex;
+use std::sync::{Mutex, mpsc};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// Steps that take this many seconds have their duration printed.
 const LONG: u64 = 5;
+
+/// How long to wait for more output of a test that has exited. A process that it has leaked may keep the pipe open.
+const LAST_OUTPUT: Duration = Duration::from_secs(2);
 
 /// Variables that tell otherwise equal commands apart.
 const SHOWN_VARIABLES: [&str; 3] = ["PAXOSKV_TEST_OVER", "CHROMEDRIVER", "GECKODRIVER"];
@@ -99,7 +102,29 @@ pub fn run(command: &mut Command) -> Result<(), String> {
     check_status(&shown, ended)
 }
 
-/// Like [`run`], but prints the output in one piece when the command has exited.
+/// Like [`run`], but the error repeats a failed test's panic.
+pub(crate) fn run_tests(command: &mut Command) -> Result<(), String> {
+    let (shown, begun) = (shown(command), Instant::now());
+    println!("$ {shown}");
+    let (sender, lines) = mpsc::channel();
+    let ended = command.stdout(Stdio::piped()).spawn().and_then(|mut child| {
+        let output = child.stdout.take().into_iter().flat_map(|pipe| BufReader::new(pipe).split(b'\n'));
+        thread::spawn(move || {
+            output.map_while(Result::ok).try_for_each(|line| {
+                println!("{}", String::from_utf8_lossy(&line));
+                sender.send(line)
+            })
+        });
+        child.wait()
+    });
+    let deadline = Instant::now() + LAST_OUTPUT;
+    let next = || lines.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
+    let output = std::iter::from_fn(next).collect::<Vec<_>>().join(&b'\n');
+    took(&shown, begun);
+    check_status(&shown, ended).map_err(|error| error + &panics(&output))
+}
+
+/// Like [`run_tests`], but prints the output in one piece when the command has exited.
 pub(crate) fn run_captured(command: &mut Command) -> Result<(), String> {
     let (shown, begun) = (shown(command), Instant::now());
     let output = command.stdin(Stdio::null()).output();
@@ -129,7 +154,7 @@ fn check_status(shown: &str, status: std::io::Result<ExitStatus>) -> Result<(), 
 
 /// Runs all commands, `at_a_time` at once. The error names each one that failed.
 pub(crate) fn run_all(commands: Vec<Command>, at_a_time: usize) -> Result<(), String> {
-    let run = if at_a_time > 1 { run_captured } else { run };
+    let run = if at_a_time > 1 { run_captured } else { run_tests };
     let queue = Mutex::new(VecDeque::from(commands));
     let next = || queue.lock().ok()?.pop_front();
     let work = || std::iter::from_fn(next).map(|mut command| run(&mut command)).collect::<Vec<_>>();
@@ -185,10 +210,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_error_of_a_captured_test_repeats_its_panic() {
+    fn the_error_of_a_test_repeats_its_panic() {
         let script = "printf 'running\\nthread %s at a.rs\\nno quorum\\n' panicked; exit 101";
-        let error = run_captured(Command::new("sh").args(["-c", script])).unwrap_err();
-        assert!(error.ends_with("101\nthread panicked at a.rs\nno quorum"), "{error}");
+        for run in [run_tests, run_captured] {
+            let error = run(Command::new("sh").args(["-c", script])).unwrap_err();
+            assert!(error.ends_with("101\nthread panicked at a.rs\nno quorum"), "{error}");
+        }
     }
 
     #[test]

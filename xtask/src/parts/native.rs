@@ -4,7 +4,9 @@ use std::process::Command;
 
 use super::slow_tabs::{SLOW, SLOW_DEVICES};
 use crate::binaries::{self, Binary, Kind};
-use crate::run::{all_errors, both, cargo_command, cargo_for_tests, command, root, run, run_all, rust_files};
+use crate::run::{
+    all_errors, both, cargo_command, cargo_for_tests, command, root, run, run_all, run_tests, rust_files,
+};
 use crate::{before, package, tools};
 
 /// The test binary whose tests start processes of `paxoskv`. It has one module per subject, in groups.
@@ -72,7 +74,7 @@ const SERVERS: &[&str] = &["echo", "service"];
 
 /// Plain `cargo test`, which includes the documentation tests.
 pub(super) fn quick(_: &[Binary]) -> Result<(), String> {
-    run(cargo_for_tests().args(["test", "--locked", "--no-fail-fast"]))
+    run_tests(cargo_for_tests().args(["test", "--locked", "--no-fail-fast"]))
 }
 
 /// The examples, and the tests that neither [`quick`] nor a part of their own runs.
@@ -106,7 +108,7 @@ pub(super) fn tests(binaries: &[Binary]) -> Result<(), String> {
 /// In the workspace, other packages always select a TLS provider.
 pub(super) fn tls_without_features(_: &[Binary]) -> Result<(), String> {
     let package = ["-p", "paxoskv-transport-ws", "--no-default-features"];
-    run(cargo_command().args(["test", "--locked", "--test", "native"]).args(package).arg("tls::"))
+    run_tests(cargo_command().args(["test", "--locked", "--test", "native"]).args(package).arg("tls::"))
 }
 
 pub(super) fn long_searches(binaries: &[Binary]) -> Result<(), String> {
@@ -114,13 +116,14 @@ pub(super) fn long_searches(binaries: &[Binary]) -> Result<(), String> {
         let has_storage_tests = binary.kind == Kind::Unit && binary.package() == "node";
         has_storage_tests || SEARCHES.iter().any(|name| is_named(binary, name))
     };
-    let run_long =
-        |binary| run(command_of(binaries, binary)?.env("PAXOSKV_TEST_LONG", "1").arg("--include-ignored"));
+    let run_long = |binary| {
+        run_tests(command_of(binaries, binary)?.env("PAXOSKV_TEST_LONG", "1").arg("--include-ignored"))
+    };
     all_errors(binaries.iter().filter(searches).map(run_long))
 }
 
 pub(super) fn instructions(binaries: &[Binary]) -> Result<(), String> {
-    run(&mut test(binaries, INSTRUCTIONS)?)
+    run_tests(&mut test(binaries, INSTRUCTIONS)?)
 }
 
 pub(super) fn cluster(binaries: &[Binary]) -> Result<(), String> {
@@ -137,7 +140,7 @@ pub(super) fn more_transports(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn long_rolling(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, CLUSTER)?.env("PAXOSKV_TEST_LONG", "1").args([
+    run_tests(test(binaries, CLUSTER)?.env("PAXOSKV_TEST_LONG", "1").args([
         ROLLING,
         "--include-ignored",
         "--test-threads=1",
@@ -157,24 +160,26 @@ pub(super) fn upgrade_before_swaps(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn partitions(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, NETWORK)?
-        .env("PAXOSKV_TEST_OVER", "libp2p")
-        .args([NEMESIS, COUNTERS].iter().chain(&PATHS).flat_map(|test| ["--skip", test])))
+    run_tests(
+        test(binaries, NETWORK)?
+            .env("PAXOSKV_TEST_OVER", "libp2p")
+            .args([NEMESIS, COUNTERS].iter().chain(&PATHS).flat_map(|test| ["--skip", test])),
+    )
 }
 
 pub(super) fn paths(binaries: &[Binary]) -> Result<(), String> {
     let install =
         ["--prefix=tests/tests/network/js-libp2p", "ci", "--ignore-scripts", "--no-audit", "--no-fund"];
     run(command(tools::NPM.need()?).args(install))?;
-    run(test(binaries, NETWORK)?.args(PATHS).arg("--test-threads=5"))
+    run_tests(test(binaries, NETWORK)?.args(PATHS).arg("--test-threads=5"))
 }
 
 pub(super) fn nemesis(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").arg(NEMESIS))
+    run_tests(test(binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").arg(NEMESIS))
 }
 
 pub(super) fn counters(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, NETWORK)?.arg(COUNTERS))
+    run_tests(test(binaries, NETWORK)?.arg(COUNTERS))
 }
 
 /// Chromium and Firefox. The tests that mostly wait run beside the others.
@@ -191,20 +196,22 @@ pub(super) fn tabs(binaries: &[Binary]) -> Result<(), String> {
     for command in [&mut waiting, &mut others] {
         command.args(SLOW.iter().flat_map(|test| ["--skip", test]));
     }
-    let (others, waiting) = both(|| run(&mut others), || run(&mut waiting));
+    let (others, waiting) = both(|| run_tests(&mut others), || run_tests(&mut waiting));
     all_errors([examples, others, waiting])
 }
 
 pub(super) fn chat(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.env("PAXOSKV_TEST_CHAT", crate::consumer::chat()).arg(CHAT))
+    run_tests(test(binaries, BROWSER)?.env("PAXOSKV_TEST_CHAT", crate::consumer::chat()).arg(CHAT))
 }
 
 pub(super) fn devices(binaries: &[Binary]) -> Result<(), String> {
-    run(device_tests(binaries)?.arg(DEVICES).args(SLOW_DEVICES.iter().flat_map(|test| ["--skip", test])))
+    run_tests(
+        device_tests(binaries)?.arg(DEVICES).args(SLOW_DEVICES.iter().flat_map(|test| ["--skip", test])),
+    )
 }
 
 pub(super) fn slow_devices(binaries: &[Binary]) -> Result<(), String> {
-    run(device_tests(binaries)?.args(SLOW_DEVICES))
+    run_tests(device_tests(binaries)?.args(SLOW_DEVICES))
 }
 
 /// Each test starts up to five browsers, so more at once would take too much memory.
@@ -223,7 +230,7 @@ pub(super) fn install_workerd() -> Result<(), String> {
 
 pub(super) fn workerd(binaries: &[Binary], arguments: &[&str]) -> Result<(), String> {
     install_workerd()?;
-    run(test(binaries, BROWSER)?.arg(WORKERD).args(arguments))
+    run_tests(test(binaries, BROWSER)?.arg(WORKERD).args(arguments))
 }
 
 /// The browser tests that match `filter`, without those that need an older release or have a part of their own.
@@ -235,37 +242,37 @@ fn beside_releases(binaries: &[Binary], filter: &str) -> Result<Command, String>
 }
 
 pub(super) fn versions(binaries: &[Binary]) -> Result<(), String> {
-    run(beside_releases(binaries, VERSIONS)?.args(["--skip", FIREFOX]))
+    run_tests(beside_releases(binaries, VERSIONS)?.args(["--skip", FIREFOX]))
 }
 
 /// What [`versions`] and [`rust_tabs`] run in Chromium.
 pub(super) fn more_firefox(binaries: &[Binary]) -> Result<(), String> {
-    run(beside_releases(binaries, VERSIONS)?.args([RUST_TABS, "--skip", "::chromium::"]))
+    run_tests(beside_releases(binaries, VERSIONS)?.args([RUST_TABS, "--skip", "::chromium::"]))
 }
 
 pub(super) fn previous_rooms(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.arg(PREVIOUS_ROOMS))
+    run_tests(test(binaries, BROWSER)?.arg(PREVIOUS_ROOMS))
 }
 
 pub(super) fn rust_tabs(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.args([RUST_TABS, "--skip", BEFORE_SWAPS, "--skip", FIREFOX]))
+    run_tests(test(binaries, BROWSER)?.args([RUST_TABS, "--skip", BEFORE_SWAPS, "--skip", FIREFOX]))
 }
 
 pub(super) fn tabs_before_swaps(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.args([BEFORE_SWAPS, "--skip", WEBKIT]))
+    run_tests(test(binaries, BROWSER)?.args([BEFORE_SWAPS, "--skip", WEBKIT]))
 }
 
 pub(super) fn before_queue(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.args([BEFORE_QUEUE, "--skip", WEBKIT]))
+    run_tests(test(binaries, BROWSER)?.args([BEFORE_QUEUE, "--skip", WEBKIT]))
 }
 
 pub(super) fn webkit(binaries: &[Binary]) -> Result<(), String> {
     package::examples_of_package()?;
-    run(test(binaries, BROWSER)?.arg(WEBKIT))
+    run_tests(test(binaries, BROWSER)?.arg(WEBKIT))
 }
 
 pub(super) fn slow_tabs(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.args(SLOW).args(["--skip", WEBKIT]))
+    run_tests(test(binaries, BROWSER)?.args(SLOW).args(["--skip", WEBKIT]))
 }
 
 /// A filter for each subject of a test binary: a file in a group's directory, or beside `main.rs`.
