@@ -26,9 +26,9 @@ fn cargo(application: &Path, arguments: &[&str]) -> Result<(), String> {
 
 /// Builds the application with the README's features, and with the HTTP API. With the default features, it only
 /// resolves the dependencies.
-pub(crate) fn build() -> Result<(), String> {
+fn build() -> Result<(), String> {
     let readme = read(&root().join("README.md"))?;
-    let (source, options) = (git_source()?, dependency_options(&readme)?);
+    let (source, options) = (git_source("paxoskv.git")?, dependency_options(&readme)?);
 
     let small = create("small", &format!("{source},{options}"))?;
     write(&small.join("tests/readme.rs"), failover_test(&readme)?)?;
@@ -49,7 +49,8 @@ pub(crate) fn build() -> Result<(), String> {
 
 /// Builds the libp2p tutorial, in an application that has already locked its own `libp2p`.
 pub(crate) fn build_chat() -> Result<(), String> {
-    let source = git_source()?;
+    // This build may run beside that of `test`.
+    let source = git_source("chat.git")?;
     let tutorial = read(&root().join("docs/start/libp2p.md"))?;
     let (from, to) = (root().join(SOURCE).join("chat"), path("chat"));
     let manifest = read(&from.join("Cargo.toml"))?;
@@ -70,8 +71,9 @@ pub(crate) fn build_chat() -> Result<(), String> {
     check_versions(&read(&from.join("Cargo.lock"))?, &read(&to.join("Cargo.lock"))?)
 }
 
-/// Runs what [`build`] has built.
+/// Builds the application, and runs it and its tests.
 pub(crate) fn test() -> Result<(), String> {
+    build()?;
     let small = path("small");
     certificate::self_signed(&small, &["127.0.0.1".to_owned()])?;
     cargo(&small, &["run", "--locked"])?;
@@ -80,8 +82,8 @@ pub(crate) fn test() -> Result<(), String> {
 }
 
 /// Copies `HEAD` to a repository of its own, because Cargo refuses a clone that belongs to another user.
-fn git_source() -> Result<String, String> {
-    let repository = path("paxoskv.git");
+fn git_source(name: &str) -> Result<String, String> {
+    let repository = path(name);
     run(git().args(["init", "--quiet", "--bare", "--initial-branch=main"]).arg(&repository))?;
     run(git().arg("--git-dir").arg(&repository).args(["config", "receive.shallowUpdate", "true"]))?;
     run(git().args(["send-pack", "--quiet", "--force"]).arg(&repository).arg("HEAD:refs/heads/main"))?;

@@ -24,8 +24,6 @@ pub enum Build {
     OtherPackages,
     /// The Rust applications for tabs.
     RustTabs,
-    /// The native application outside the workspace.
-    Consumer,
     /// The application of the libp2p tutorial.
     Chat,
     /// The binary of the last release without swaps.
@@ -59,7 +57,6 @@ impl Build {
             Self::BeforeQueue => before::package(before::BEFORE_QUEUE),
             Self::PreviousRooms => before::rooms(before::PREVIOUS),
             Self::RustTabs => rust_tabs::build(),
-            Self::Consumer => consumer::build(),
             Self::Chat => consumer::build_chat(),
             Self::Fuzz => fuzz::build(None).map(drop),
             Self::Lints => checks::lints(),
@@ -91,7 +88,6 @@ const QUEUES: [&[Build]; 2] = [
     &[
         Build::Package,
         Build::OtherPackages,
-        Build::Consumer,
         Build::Chat,
         Build::PackageBeforeSwaps,
         Build::BeforeQueue,

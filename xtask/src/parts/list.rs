@@ -128,6 +128,15 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("browser/sizes", Binaries::None, |_| package::check_sizes())
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM])])
         .after(&[Build::Package]),
+    Part::new("browser/workerd", Binaries::One(BROWSER), |binaries| native::workerd(binaries, &[]))
+        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM, CURL])])
+        .after(&[Build::Package]),
+    Part::new("browser/eviction", Binaries::One(BROWSER), |binaries| {
+        native::workerd(binaries, &["--ignored"])
+    })
+    .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM])])
+    .after(&[Build::Package])
+    .long(),
     Part::new("browser/tabs", Binaries::One(BROWSER), native::tabs)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), PAGES])
         .after(&[Build::Package]),
@@ -138,15 +147,6 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(BROWSERS), PAGES, Tools(&[COTURN])])
         .after(&[Build::Package])
         .long(),
-    Part::new("browser/workerd", Binaries::One(BROWSER), |binaries| native::workerd(binaries, &[]))
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM, CURL])])
-        .after(&[Build::Package]),
-    Part::new("browser/eviction", Binaries::One(BROWSER), |binaries| {
-        native::workerd(binaries, &["--ignored"])
-    })
-    .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM])])
-    .after(&[Build::Package])
-    .long(),
     Part::new("browser/versions", Binaries::One(BROWSER), native::versions)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS)])
         .after(&[Build::Package, Build::OtherPackages]),
@@ -157,9 +157,8 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(PREVIOUS)])
         .after(&[Build::Package, Build::OtherPackages, Build::RustTabs])
         .long(),
-    Part::new("native/consumer", Binaries::None, |_| consumer::test())
-        .needs(&[Commit("HEAD")])
-        .after(&[Build::Consumer]),
+    // Its build can use all cores, so it leaves the idle time of earlier parts to the lints, which cannot.
+    Part::new("native/consumer", Binaries::None, |_| consumer::test()).needs(&[Commit("HEAD")]),
     Part::new("browser/chat", Binaries::One(BROWSER), native::chat)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit("HEAD")])
         .after(&[Build::Package, Build::Chat])
