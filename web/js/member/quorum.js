@@ -12,7 +12,7 @@ const GRACE = 1_000;
 const POLL = 1_000;
 const TIMEOUT = 3_000;
 
-/** Replaces `POLL` during `GRACE`, which a single negative answer would otherwise outlast. */
+/** Replaces `POLL` during `GRACE`, so that short losses in a row do not look like a long one. */
 const RECHECK = 200;
 
 /** @typedef {import("./tab.js").Tab} Tab */
@@ -32,11 +32,17 @@ async function keepAsking(tab, poll) {
   const timeout = new AdaptiveTimeout(TIMEOUT);
   let negatives = 0;
   while (poll.watches > 0 && !tab.leaving.aborted) {
-    const failed = (/** @type {{ code: string }} */ { code }) => ({ quorum: code === "Overloaded" && poll.hasQuorum });
-    poll.hasQuorum = (await timeout.run((time) => tab.call((core) => core.status(time))).catch(failed)).quorum;
+    const failed = (/** @type {{ code: string }} */ { code }) => ({
+      quorum: code === "Overloaded" && poll.hasQuorum,
+      hasFailed: true,
+    });
+    const { quorum, hasFailed } = await timeout.run((time) => tab.call((core) => core.status(time))).catch(failed);
+    negatives = quorum ? 0 : negatives + 1;
+    // The end of a loss is noticed up to one request late, so its start counts only from the second answer.
+    poll.hasQuorum = quorum || (negatives === 1 && !hasFailed);
     tab.changes.notify();
-    negatives = poll.hasQuorum ? 0 : negatives + 1;
-    await clock.sleep(negatives > 0 && negatives * RECHECK <= GRACE ? RECHECK : POLL, tab.leaving);
+    const isInGrace = !quorum && (negatives - 1) * RECHECK <= GRACE;
+    await clock.sleep(isInGrace ? RECHECK : POLL, tab.leaving);
   }
   polls.delete(tab);
 }

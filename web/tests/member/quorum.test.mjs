@@ -7,15 +7,16 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { Changes } from "../../pkg/lib/waiting.js";
 import { withQuorum } from "../../pkg/member/quorum.js";
 
-/** Watches for 20 s, with a seat that has no quorum between two times. */
-async function watch(t, from, to) {
+/** Watches for 20 s, with a seat that has no quorum during some intervals. The first request is at 0 ms. */
+async function watch(t, roundTrip, ...losses) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   let [now, requests] = [0, 0];
   t.mock.method(performance, "now", () => now);
   const call = async () => {
     requests += 1;
-    await nextTurn();
-    return { quorum: now < from || now >= to };
+    const quorum = losses.every(([from, to]) => now < from || now >= to);
+    await new Promise((resolve) => setTimeout(resolve, roundTrip));
+    return { quorum };
   };
   const [over, reports] = [new AbortController(), []];
   const tab = { call, node: {}, plan: { dials: true }, changes: new Changes(), leaving: over.signal };
@@ -30,14 +31,18 @@ async function watch(t, from, to) {
   return { reports, requests };
 }
 
-for (const from of [500, 750, 1000, 1250]) {
-  test(`a loss of 700 ms is not reported, if it starts at ${from} ms`, async (t) => {
-    assert.deepEqual((await watch(t, from, from + 700)).reports, []);
+for (const roundTrip of [10, 300, 900]) {
+  test(`a loss of 950 ms is not reported, with a round trip of ${roundTrip} ms`, async (t) => {
+    assert.deepEqual((await watch(t, roundTrip, [0, 950])).reports, []);
   });
 }
 
+test("two short losses, one poll apart, are not reported", async (t) => {
+  assert.deepEqual((await watch(t, 10, [0, 500], [1000, 1500])).reports, []);
+});
+
 test("a long loss is reported, and causes few more requests", async (t) => {
-  const { reports, requests } = await watch(t, 500, 15_000);
+  const { reports, requests } = await watch(t, 10, [500, 15_000]);
   assert.deepEqual(reports, [false, true]);
   assert.ok(requests <= 25, `${requests} requests`);
 });
