@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::ffi::OsStr;
-use std::io::{BufRead, BufReader, Write};
+use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::sync::{Mutex, mpsc};
@@ -106,22 +106,29 @@ pub fn run(command: &mut Command) -> Result<(), String> {
 pub(crate) fn run_tests(command: &mut Command) -> Result<(), String> {
     let (shown, begun) = (shown(command), Instant::now());
     println!("$ {shown}");
-    let (sender, lines) = mpsc::channel();
+    let (sender, chunks) = mpsc::channel();
     let ended = command.stdout(Stdio::piped()).spawn().and_then(|mut child| {
-        let output = child.stdout.take().into_iter().flat_map(|pipe| BufReader::new(pipe).split(b'\n'));
-        thread::spawn(move || {
-            output.map_while(Result::ok).try_for_each(|line| {
-                println!("{}", String::from_utf8_lossy(&line));
-                sender.send(line)
-            })
-        });
+        if let Some(pipe) = child.stdout.take() {
+            thread::spawn(move || tee(pipe, &sender));
+        }
         child.wait()
     });
     let deadline = Instant::now() + LAST_OUTPUT;
-    let next = || lines.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
-    let output = std::iter::from_fn(next).collect::<Vec<_>>().join(&b'\n');
+    let next = || chunks.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
+    let output: Vec<u8> = std::iter::from_fn(next).flatten().collect();
     took(&shown, begun);
     check_status(&shown, ended).map_err(|error| error + &panics(&output))
+}
+
+/// Prints without waiting for the end of a line, which may name a test that hangs.
+fn tee(mut pipe: impl Read, copy: &mpsc::Sender<Vec<u8>>) -> std::io::Result<()> {
+    let (mut buffer, mut stdout) = ([0; 4096], std::io::stdout());
+    while let length @ 1.. = pipe.read(&mut buffer)? {
+        stdout.write_all(&buffer[..length])?;
+        stdout.flush()?;
+        copy.send(buffer[..length].to_vec()).ok();
+    }
+    Ok(())
 }
 
 /// Like [`run_tests`], but prints the output in one piece when the command has exited.
