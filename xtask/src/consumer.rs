@@ -28,7 +28,7 @@ fn cargo(application: &Path, arguments: &[&str]) -> Result<(), String> {
 /// resolves the dependencies.
 fn build() -> Result<(), String> {
     let readme = read(&root().join("README.md"))?;
-    let (source, options) = (git_source("paxoskv.git")?, dependency_options(&readme)?);
+    let (source, options) = (git_source()?, dependency_options(&readme)?);
 
     let small = create("small", &format!("{source},{options}"))?;
     write(&small.join("tests/readme.rs"), failover_test(&readme)?)?;
@@ -49,8 +49,7 @@ fn build() -> Result<(), String> {
 
 /// Builds the libp2p tutorial, in an application that has already locked its own `libp2p`.
 pub(crate) fn build_chat() -> Result<(), String> {
-    // This build may run beside that of `test`.
-    let source = git_source("chat.git")?;
+    let source = git_source()?;
     let tutorial = read(&root().join("docs/start/libp2p.md"))?;
     let (from, to) = (root().join(SOURCE).join("chat"), path("chat"));
     let manifest = read(&from.join("Cargo.toml"))?;
@@ -82,8 +81,8 @@ pub(crate) fn test() -> Result<(), String> {
 }
 
 /// Copies `HEAD` to a repository of its own, because Cargo refuses a clone that belongs to another user.
-fn git_source(name: &str) -> Result<String, String> {
-    let repository = path(name);
+fn git_source() -> Result<String, String> {
+    let repository = path("paxoskv.git");
     run(git().args(["init", "--quiet", "--bare", "--initial-branch=main"]).arg(&repository))?;
     run(git().arg("--git-dir").arg(&repository).args(["config", "receive.shallowUpdate", "true"]))?;
     run(git().args(["send-pack", "--quiet", "--force"]).arg(&repository).arg("HEAD:refs/heads/main"))?;

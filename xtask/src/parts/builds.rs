@@ -9,7 +9,7 @@ use clap::ValueEnum;
 
 use super::wasm;
 use crate::run::{command, output, run_captured, took};
-use crate::{before, checks, consumer, fuzz, later, package, rust_tabs};
+use crate::{before, checks, fuzz, later, package, rust_tabs};
 
 /// A build, in the order in which the parts need them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -24,8 +24,6 @@ pub enum Build {
     OtherPackages,
     /// The Rust applications for tabs.
     RustTabs,
-    /// The application of the libp2p tutorial.
-    Chat,
     /// The binary of the last release without swaps.
     BeforeSwaps,
     /// Its npm package.
@@ -57,7 +55,6 @@ impl Build {
             Self::BeforeQueue => before::package(before::BEFORE_QUEUE),
             Self::PreviousRooms => before::rooms(before::PREVIOUS),
             Self::RustTabs => rust_tabs::build(),
-            Self::Chat => consumer::build_chat(),
             Self::Fuzz => fuzz::build(None).map(drop),
             Self::Lints => checks::lints(),
         }
@@ -88,7 +85,6 @@ const QUEUES: [&[Build]; 2] = [
     &[
         Build::Package,
         Build::OtherPackages,
-        Build::Chat,
         Build::PackageBeforeSwaps,
         Build::BeforeQueue,
         Build::PreviousRooms,

@@ -161,7 +161,7 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("native/consumer", Binaries::None, |_| consumer::test()).needs(&[Commit("HEAD")]),
     Part::new("browser/chat", Binaries::One(BROWSER), native::chat)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit("HEAD")])
-        .after(&[Build::Package, Build::Chat])
+        .after(&[Build::Package])
         .long(),
     Part::new("previous/types", Binaries::None, previous::types)
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM]), Commit(PREVIOUS)])

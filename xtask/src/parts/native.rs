@@ -201,6 +201,7 @@ pub(super) fn tabs(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn chat(binaries: &[Binary]) -> Result<(), String> {
+    crate::consumer::build_chat()?;
     run_tests(test(binaries, BROWSER)?.env("PAXOSKV_TEST_CHAT", crate::consumer::chat()).arg(CHAT))
 }
 
