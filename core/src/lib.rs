@@ -94,7 +94,7 @@ pub mod wire;
 #[cfg(test)]
 extern crate self as paxoskv_core;
 #[cfg(test)]
-#[path = "../tests/support/virtual_time.rs"]
+#[path = "../../tests/support/src/virtual_time.rs"]
 mod virtual_time;
 
 use paxoskv_sorted as sorted;

@@ -2,9 +2,6 @@
 #![cfg(not(target_family = "wasm"))] // it counts what the allocator gives
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
-#[path = "support/stepped.rs"]
-mod stepped;
-
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -14,8 +11,8 @@ use paxoskv_core::{
     CallId, Entry, Incarnation, KeyVersion, Lease, Moment, NodeId, Opening, RequestId, Seat, SessionId,
     Settings, SwapId,
 };
+use paxoskv_support::stepped::{Loaded, Setup, UNRECORDED, World, get, hello, key, put};
 use peak_alloc::PeakAlloc;
-use stepped::{Loaded, Setup, UNRECORDED, World, get, hello, key, put};
 
 #[global_allocator]
 static ALLOCATOR: PeakAlloc = PeakAlloc;

@@ -1,4 +1,4 @@
-// Runs the suite on one surface. tests/tests/browser/conformance starts this script and serves its requests.
+// Runs the suite on one surface. tests/e2e/npm/conformance starts this script and serves its requests.
 
 import { createInterface } from "node:readline";
 

@@ -8,7 +8,7 @@ import { EXEMPT } from "./exempt.js";
 const NODE_SCRIPTS = ["**/*.mjs", "web/lint/*.js", "web/examples/members/*.js"];
 
 export default [
-  { ignores: [...EXEMPT, "**/target/", "**/.wrangler/", "**/pkg/", "tests/frozen/"] },
+  { ignores: [...EXEMPT, "**/target/", "**/.wrangler/", "**/pkg/", "tests/compat/frozen/"] },
   js.configs.recommended,
   {
     files: ["**/*.{js,mjs,cjs,jsx}"],

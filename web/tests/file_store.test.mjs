@@ -17,7 +17,7 @@ process.umask(0o022);
 const root = fs.mkdtempSync(`${tmpdir()}/paxoskv-`);
 after(() => fs.rmSync(root, { recursive: true }));
 
-const FIXTURES = new URL("../../tests/fixtures/32a7b04/", import.meta.url);
+const FIXTURES = new URL("../../tests/compat/fixtures/32a7b04/", import.meta.url);
 const [FIRST, LAST] = [new Uint8Array(333).fill(1), new Uint8Array(1400).fill(2)];
 
 const fresh = () => `${root}/${crypto.randomUUID()}`;

@@ -1,5 +1,5 @@
-// Today's package against the TypeScript examples and the API lists of each release in `tests/frozen`.
-// `tests/tests/browser/releases/frozen.rs` runs the other examples, and checks members and options in browsers.
+// Today's package against the TypeScript examples and the API lists of each release in `tests/compat/frozen`.
+// `tests/e2e/npm/releases/frozen.rs` runs the other examples, and checks members and options in browsers.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -11,7 +11,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 
 import { programOf } from "./releases/api.js";
 
-const FROZEN = fileURLToPath(new URL("../../tests/frozen", import.meta.url));
+const FROZEN = fileURLToPath(new URL("../../tests/compat/frozen", import.meta.url));
 /** It has a copy of today's package, React and TypeScript. */
 const MODULES = fileURLToPath(new URL("../examples/node_modules", import.meta.url));
 

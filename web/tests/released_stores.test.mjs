@@ -1,4 +1,4 @@
-// The stores that releases wrote in Node: see `tests/fixtures/javascript.md`.
+// The stores that releases wrote in Node: see `tests/compat/fixtures/javascript.md`.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -9,7 +9,7 @@ import { join } from "../pkg/paxoskv.js";
 import { fakeStorage } from "./hooks/fakes.mjs";
 import { check, fromJson } from "./releases/data.js";
 
-const FIXTURES = new URL("../../tests/fixtures/", import.meta.url);
+const FIXTURES = new URL("../../tests/compat/fixtures/", import.meta.url);
 const read = (name) => JSON.parse(fs.readFileSync(new URL(name, FIXTURES)));
 
 async function opensWhole(options, expected) {

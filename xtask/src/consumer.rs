@@ -1,4 +1,4 @@
-//! Adds the crate to an existing application, `tests/consumer`, as the README instructs.
+//! Adds the crate to an existing application, `tests/compat/consumer`, as the README instructs.
 //!
 //! The crate comes from a Git URL of `HEAD`, so uncommitted changes are not tested. With a path, Cargo would change the
 //! application's locked versions instead of reporting a conflict.
@@ -9,7 +9,7 @@ use crate::certificate;
 use crate::files::{copy, empty_directory, read, write};
 use crate::run::{cargo_command, git, root, run, target};
 
-const SOURCE: &str = "tests/consumer";
+const SOURCE: &str = "tests/compat/consumer";
 
 fn path(name: &str) -> PathBuf {
     target().join("consumer").join(name)

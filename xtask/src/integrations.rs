@@ -7,7 +7,7 @@ use crate::binaries::{self, Binary};
 use crate::run::{all_errors, command, root, run};
 use crate::{etcd, setup, tools};
 
-/// Their pins are independent of those in `tests/requirements.txt`, so they have an environment of their own.
+/// Their pins are independent of those in `tests/e2e/requirements.txt`, so they have an environment of their own.
 fn environment() -> PathBuf {
     tools::installed().join("integrations")
 }

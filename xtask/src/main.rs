@@ -119,7 +119,7 @@ fn main() -> ExitCode {
         Task::Sim { optimised, args } => {
             let profile = if optimised { "sim" } else { "dev" };
             let run =
-                ["run", "--locked", "-q", "--profile", profile, "-p", "paxoskv-tests", "--bin", "sim", "--"];
+                ["run", "--locked", "-q", "--profile", profile, "-p", "paxoskv-sim", "--bin", "sim", "--"];
             cargo(&run.into_iter().chain(args.iter().map(String::as_str)).collect::<Vec<_>>())
         }
         Task::Fuzz { target, seconds, seed, input } => {
@@ -131,7 +131,7 @@ fn main() -> ExitCode {
             "--locked",
             "-q",
             "-p",
-            "paxoskv-tests",
+            "paxoskv-sim",
             "--bin",
             "model",
             "--",

@@ -143,7 +143,7 @@ fn conda(name: &str, version: &str) -> Result<(), String> {
 
 /// Installs what the tests need of Python, apart from what the system has of it.
 fn python() -> Result<(), String> {
-    python_environment(&tools::python(), "tests/requirements.txt")
+    python_environment(&tools::python(), "tests/e2e/requirements.txt")
 }
 
 /// Creates or updates a virtual environment with the packages that a file pins.

@@ -21,7 +21,7 @@ pub enum Source {
     Debian(&'static str),
     /// The crate of that name, in exactly that version.
     Crate(&'static str, Version),
-    /// The Python package of the program's name, in that version; `tests/requirements.txt` pins all that it needs.
+    /// The Python package of the program's name, in that version; `tests/e2e/requirements.txt` pins all that it needs.
     Python(&'static str),
     /// The conda-forge package of the program's name, in that version.
     Conda(&'static str),

@@ -4,8 +4,6 @@
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
 mod support;
-#[path = "../support/virtual_time.rs"]
-mod virtual_time;
 
 mod aftermath;
 mod busy_keys;

@@ -1,11 +1,11 @@
 //! How a cluster begins, where not all goes well.
 
 use crate::rules::{needs, sent_by};
-use crate::stepped::{World, key, peek, put};
 use paxoskv_core::paxos::AcceptorState;
 use paxoskv_core::transport::CloseReason;
 use paxoskv_core::wire::{Message, Outcome, write_frame};
 use paxoskv_core::{Round, Settings};
+use paxoskv_support::stepped::{World, key, peek, put};
 
 /// The other store that seat 2 was given to.
 const DUPLICATE: u8 = 12;

@@ -4,7 +4,7 @@ use paxoskv_core::transport::CloseReason;
 use paxoskv_core::wire::Message;
 
 use crate::rules::needs;
-use crate::stepped::{World, key, put};
+use paxoskv_support::stepped::{World, key, put};
 
 const COPY: u8 = 4;
 

@@ -1,8 +1,8 @@
 //! Nodes with as many links as they may have.
 
-use crate::stepped::World;
 use paxoskv_core::Settings;
 use paxoskv_core::wire::Message;
+use paxoskv_support::stepped::World;
 
 fn with_links(max_links: usize) -> World {
     World::with(Settings { max_links, ..Settings::default() })

@@ -1,6 +1,5 @@
 //! Peers that send what no node would send.
 
-use crate::stepped::{World, hello};
 use paxoskv_core::codec::Writer;
 use paxoskv_core::paxos::{AcceptorState, QueryId};
 use paxoskv_core::transport::CloseReason;
@@ -8,6 +7,7 @@ use paxoskv_core::wire::{Message, write_frame};
 use paxoskv_core::{
     Ballot, Bucket, Entry, Epoch, Generation, Key, KeyId, Opening, Register, RequestId, Round, Seat, Value,
 };
+use paxoskv_support::stepped::{World, hello};
 
 const BOOTSTRAP: &str = "$founding";
 

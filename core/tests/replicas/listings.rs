@@ -6,9 +6,9 @@ use futures::TryStreamExt;
 use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{Bucket, Error, Incarnation, Keys, Settings, Timer};
 
-use crate::fleet::Fleet;
 use crate::rules::needs;
-use crate::stepped::{World, key, key_at, put};
+use paxoskv_support::fleet::Fleet;
+use paxoskv_support::stepped::{World, key, key_at, put};
 
 const OBSERVER: u8 = 5;
 const SECOND: Duration = Duration::from_secs(1);

@@ -3,13 +3,6 @@
 //! They are one program, since each program would compile what is generic in the core anew.
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
-#[path = "../support/fleet.rs"]
-mod fleet;
-#[path = "../support/stepped.rs"]
-mod stepped;
-#[path = "../support/virtual_time.rs"]
-mod virtual_time;
-
 mod addresses;
 mod asking;
 mod backup;

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::stepped::{Loaded, Setup, World, key, key_at, put};
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::replica::Replica;
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
@@ -10,6 +9,7 @@ use paxoskv_core::{
     Ballot, Epoch, Generation, NextRoster, Opening, Register, Round, Rule, Rules, Seat, SeatState, Settings,
     Status, StoreId,
 };
+use paxoskv_support::stepped::{Loaded, Setup, World, key, key_at, put};
 
 /// Proposes at a node to take a store out of its seat. Whether that was decided within a second.
 fn replace(world: &mut World, at: u8, store: StoreId) -> bool {

@@ -1,10 +1,10 @@
 //! Peers of older protocol versions, and stores of older record formats. `node/tests` and
-//! `tests/tests/cluster/released.rs` open real stores.
+//! `tests/e2e/cluster/released.rs` open real stores.
 
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 
 use crate::rules::{greet, needs, sent_by};
-use crate::stepped::{World, key, put};
+use paxoskv_support::stepped::{World, key, put};
 
 #[test]
 fn a_store_of_the_first_formats_keeps_voting() {

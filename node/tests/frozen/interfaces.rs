@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 
 macro_rules! list {
     ($path:literal) => {
-        include_str!(concat!("../../../tests/frozen/", $path)).lines()
+        include_str!(concat!("../../../tests/compat/frozen/", $path)).lines()
     };
 }
 

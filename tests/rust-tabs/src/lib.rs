@@ -3,7 +3,7 @@
 //! Building this also checks that an application can have its own allocator and logs, and can export the names that
 //! the npm package's bindings use.
 
-#[path = "../../tests/browser/conformance/rust.rs"]
+#[path = "../../e2e/npm/conformance/rust.rs"]
 mod adapter;
 #[expect(dead_code, reason = "the adapter needs only some conversions")]
 #[path = "../../../node/src/json/mod.rs"]

@@ -2,11 +2,11 @@
 #![allow(deprecated, dead_code, unused_imports, clippy::all)]
 
 #[rustfmt::skip]
-#[path = "../../frozen/ebff1d1/rust_tabs.rs"]
+#[path = "../../compat/frozen/ebff1d1/rust_tabs.rs"]
 mod example_ebff1d1;
 #[rustfmt::skip]
-#[path = "../../frozen/ebff1d1/web_exports.rs"]
+#[path = "../../compat/frozen/ebff1d1/web_exports.rs"]
 mod exports_ebff1d1;
 #[rustfmt::skip]
-#[path = "../../frozen/25931697/web_exports.rs"]
+#[path = "../../compat/frozen/25931697/web_exports.rs"]
 mod exports_25931697;

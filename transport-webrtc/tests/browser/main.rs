@@ -13,11 +13,11 @@
 mod example;
 #[allow(unused_imports)]
 #[rustfmt::skip]
-#[path = "../../../tests/frozen/25931697/webrtc_exports.rs"]
+#[path = "../../../tests/compat/frozen/25931697/webrtc_exports.rs"]
 mod exports_25931697;
 #[allow(unused_imports)]
 #[rustfmt::skip]
-#[path = "../../../tests/frozen/ebff1d1/webrtc_exports.rs"]
+#[path = "../../../tests/compat/frozen/ebff1d1/webrtc_exports.rs"]
 mod exports_ebff1d1;
 mod harness;
 mod links;

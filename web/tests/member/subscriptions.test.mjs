@@ -1,4 +1,4 @@
-// Several readers of one mailbox. `tests/tests/browser/package/react.rs` covers lite.
+// Several readers of one mailbox. `tests/e2e/npm/package/react.rs` covers lite.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -62,7 +62,7 @@ export async function check({ join }, name, listed) {
     const [type, method] = call.split(".");
     const target = call === "join" ? join : objects[type][method].bind(objects[type]);
     const before = ARGUMENTS[call] ?? (WITHOUT_ARGUMENTS.test(call) ? [] : ["k"]);
-    // `http` goes with a pass only, which `tests/tests/browser/http/cross_origin.rs` tests.
+    // `http` goes with a pass only, which `tests/e2e/npm/http/cross_origin.rs` tests.
     for (const option of options.filter((option) => option !== "http")) {
       if (!(option in SAMPLES)) throw new Error(`there is no sample of the option ${option}`);
       try {

@@ -1,4 +1,4 @@
-// Writes and checks the data of the fixtures in `tests/fixtures`. It has no imports, so a test can hand it to a page.
+// Writes and checks the data of the fixtures in `tests/compat/fixtures`. It has no imports, so a test can hand it to a page.
 
 /** JSON for the values that the fixtures hold. Other values than JSON's become `{ $: type, content }`. */
 export function toJson(value) {

@@ -1,6 +1,6 @@
 // Makes the JavaScript fixtures of a release, with Chromium and Node:
 //
-//     node web/tests/releases/record.mjs PACKAGE_DIRECTORY tests/fixtures/COMMIT RELAY_ADDRESS
+//     node web/tests/releases/record.mjs PACKAGE_DIRECTORY tests/compat/fixtures/COMMIT RELAY_ADDRESS
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-// Rooms that follow their members. `tests/src/sim/rooms` has the races.
+// Rooms that follow their members. `tests/sim/src/sim/rooms` has the races.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";

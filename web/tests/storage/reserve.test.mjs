@@ -1,4 +1,4 @@
-// When a store that is out of space frees the reserve. `tests/tests/browser/storage/quota.rs` has the tests under a real quota.
+// When a store that is out of space frees the reserve. `tests/e2e/npm/storage/quota.rs` has the tests under a real quota.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

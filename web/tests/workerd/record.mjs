@@ -1,6 +1,6 @@
 // Records the storage of three Durable Objects that run the package in `web/pkg`:
 //
-//     node web/tests/workerd/record.mjs tests/fixtures/COMMIT
+//     node web/tests/workerd/record.mjs tests/compat/fixtures/COMMIT
 
 import { writeFileSync } from "node:fs";
 

@@ -10,7 +10,7 @@ import { Nodes, Runtime, SECRET, TOKEN, bundle, eventually, killAll, newDirector
 
 afterEach(killAll);
 
-const frozen = (release) => path(`../../../tests/frozen/${release}/javascript`);
+const frozen = (release) => path(`../../../tests/compat/frozen/${release}/javascript`);
 
 /** Starts the seats of a frozen example, and puts a key. */
 async function serves(release, example, seats, { query = "", env = {} }) {
@@ -28,7 +28,7 @@ async function serves(release, example, seats, { query = "", env = {} }) {
 for (const release of ["ebff1d1", "25931697"]) {
   test(`three objects of ${release} resume their seats, and have all data`, async () => {
     const probe = new Probe({ objects: true, sessionGrace: 60_000 });
-    await run("tar", ["-xzf", path(`../../../tests/fixtures/${release}/objects.tar.gz`), "-C", probe.directory]);
+    await run("tar", ["-xzf", path(`../../../tests/compat/fixtures/${release}/objects.tar.gz`), "-C", probe.directory]);
     await probe.start();
     await Promise.all([1, 2, 3].map((seat) => probe.reaches(seat, "voting")));
     assert.deepEqual(await probe.do("check", JSON.parse(readFileSync(`${probe.directory}/expected.json`))), []);

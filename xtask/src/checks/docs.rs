@@ -15,7 +15,7 @@ use pulldown_cmark::{Event, LinkType, Options, Parser, Tag, TagEnd};
 use crate::run::{git, output, root};
 
 /// Copies of earlier releases. They are not checked, and their names do not count as existing.
-const FROZEN: &str = "tests/frozen/";
+const FROZEN: &str = "tests/compat/frozen/";
 
 /// Pages that have to cite removed names.
 const HISTORICAL: &[&str] = &["CHANGELOG.md", "docs/operations/upgrades.md"];
@@ -247,7 +247,7 @@ mod tests {
             ("docs/picture.png", ""),
             ("core/src/vote.rs", "// retired() is gone.\nimpl Acceptor {\n    fn accept() {}\n}\n"),
             ("core/src/learn.rs", "impl Learner {}\n"),
-            ("tests/frozen/old.rs", "fn retired() {}\n"),
+            ("tests/compat/frozen/old.rs", "fn retired() {}\n"),
             (path, text),
         ];
         Repository::new(files.into_iter().map(|(path, text)| (path, text.to_owned())).collect()).problems()
@@ -302,7 +302,7 @@ mod tests {
     #[test]
     fn skips_code_blocks_frozen_files_and_historical_names() {
         assert_eq!(problems("a.md", "```\n[a](gone.md) `gone()`\n```"), [""; 0]);
-        assert_eq!(problems("tests/frozen/README.md", "[a](gone.md)"), [""; 0]);
+        assert_eq!(problems("tests/compat/frozen/README.md", "[a](gone.md)"), [""; 0]);
         assert_eq!(problems("CHANGELOG.md", "`gone()`"), [""; 0]);
     }
 }

@@ -127,7 +127,7 @@ pub(crate) fn more_lints() -> Result<(), String> {
 }
 
 fn formatting() -> Result<(), String> {
-    let consumer = cargo(&["fmt", "--check", "--manifest-path", "tests/consumer/Cargo.toml"]);
+    let consumer = cargo(&["fmt", "--check", "--manifest-path", "tests/compat/consumer/Cargo.toml"]);
     all_errors([cargo(&["fmt", "--all", "--check"]), consumer, fuzz::check()])
 }
 

@@ -20,7 +20,7 @@ pub(super) enum Binaries {
     None,
     /// Only `paxoskv`.
     Program,
-    /// This one of `tests/tests`, and `paxoskv`.
+    /// This one of `tests/e2e`, and `paxoskv`.
     One(&'static str),
     All,
 }

@@ -24,7 +24,7 @@ const INTEGRATIONS: &str = "integrations::";
 const UPGRADE: &str = "upgrade::";
 /// The group that needs the last release without swaps.
 const SWAPS_UPGRADE: &str = "before_swaps::";
-/// The subject that `tests/quick` runs over WebSocket.
+/// The subject that `tests/e2e/smoke` runs over WebSocket.
 const QUICK: &str = "cli::three_nodes::";
 /// Cluster subjects that also run over libp2p, and over a mix of transports.
 const TRANSPORTS: &[&str] = &[QUICK, "faults::goodbye::", "membership::refusals::", "membership::tickets::"];
@@ -66,7 +66,7 @@ const FIREFOX: &str = "::firefox::";
 /// Filter for the tests in WebKit.
 const WEBKIT: &str = "::webkit::";
 
-/// The binaries of `tests/tests` that search further in the long tier.
+/// The binaries of `tests/e2e` that search further in the long tier.
 const SEARCHES: [&str; 2] = ["model", "simulation"];
 
 /// Examples that serve until they are killed. All others are run, and must succeed.
@@ -83,7 +83,7 @@ pub(super) fn tests(binaries: &[Binary]) -> Result<(), String> {
     if let Some(binary) = quick.iter().find(|binary| !binaries.contains(binary)) {
         return Err(format!(
             "{} was built twice; add the features that `cargo tree -e features` shows only with `--workspace` to \
-             tests/quick/Cargo.toml",
+             tests/e2e/smoke/Cargo.toml",
             binary.name
         ));
     }
@@ -169,7 +169,7 @@ pub(super) fn partitions(binaries: &[Binary]) -> Result<(), String> {
 
 pub(super) fn paths(binaries: &[Binary]) -> Result<(), String> {
     let install =
-        ["--prefix=tests/tests/network/js-libp2p", "ci", "--ignore-scripts", "--no-audit", "--no-fund"];
+        ["--prefix=tests/e2e/network/js-libp2p", "ci", "--ignore-scripts", "--no-audit", "--no-fund"];
     run(command(tools::NPM.need()?).args(install))?;
     run_tests(test(binaries, NETWORK)?.args(PATHS).arg("--test-threads=5"))
 }
@@ -278,7 +278,7 @@ pub(super) fn slow_tabs(binaries: &[Binary]) -> Result<(), String> {
 
 /// A filter for each subject of a test binary: a file in a group's directory, or beside `main.rs`.
 fn subjects(test: &str) -> Result<Vec<String>, String> {
-    let directory = format!("tests/tests/{test}");
+    let directory = format!("tests/e2e/{test}");
     let mut modules = rust_files(&directory)?;
     let entries = root().join(&directory).read_dir().map_err(|error| format!("{directory}: {error}"))?;
     for group in entries.flatten().filter(|entry| entry.path().is_dir()) {
@@ -312,7 +312,7 @@ fn is_named(binary: &Binary, name: &str) -> bool {
     binary.kind == Kind::Test && binary.package() == "tests" && binary.name == name
 }
 
-/// The command for a test binary of `tests/tests`.
+/// The command for a test binary of `tests/e2e`.
 pub(super) fn test(binaries: &[Binary], name: &str) -> Result<Command, String> {
     let binary = binaries.iter().find(|binary| is_named(binary, name));
     command_of(binaries, binary.ok_or_else(|| format!("Cargo did not build the test {name}"))?)
@@ -336,7 +336,7 @@ mod tests {
     use super::*;
 
     fn source(test: &str, module: &str) -> String {
-        let file = format!("tests/tests/{test}/{}.rs", module.trim_end_matches(':').replace("::", "/"));
+        let file = format!("tests/e2e/{test}/{}.rs", module.trim_end_matches(':').replace("::", "/"));
         std::fs::read_to_string(root().join(&file)).expect(&file)
     }
 

@@ -67,7 +67,7 @@ fn tests_in(file: &Path) -> Result<Vec<String>, String> {
 /// Arguments that select the tests which the release had in a module, since it has no scripts for later ones. A filter
 /// that matches nothing would pass, so a lost test is an error.
 fn released_tests(binary: &str, module: &str) -> Result<Vec<String>, String> {
-    let file = format!("tests/tests/{binary}/{}.rs", module.replace("::", "/"));
+    let file = format!("tests/e2e/{binary}/{}.rs", module.replace("::", "/"));
     let (released, current) = (tests_in(&tree()?.join(&file))?, tests_in(&root().join(&file))?);
     if let Some(lost) = released.iter().find(|name| !current.contains(name)) {
         return Err(format!("{file} has lost `{lost}`, which runs a script of the previous release"));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::{Cluster, Rule, Rules};
 
-use crate::virtual_time::World;
+use paxoskv_support::virtual_time::World;
 
 const SECOND: Duration = Duration::from_secs(1);
 

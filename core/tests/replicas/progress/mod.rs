@@ -12,8 +12,8 @@ use paxoskv_core::{
     Value,
 };
 
-use crate::stepped::{get, key, key_at, put, watch};
-use crate::virtual_time::{self, SlowStorage};
+use paxoskv_support::stepped::{get, key, key_at, put, watch};
+use paxoskv_support::virtual_time::{self, SlowStorage};
 use world::{Delays, MS, SECOND, World};
 
 /// One-way delays and sync times, in milliseconds.
@@ -147,7 +147,7 @@ fn a_dead_holder_loses_its_lock_if_only_one_seat_has_a_quorum() {
 
 #[test]
 fn a_dead_holder_loses_its_lock_although_the_seats_keep_pausing() {
-    use crate::stepped::World;
+    use paxoskv_support::stepped::World;
     crate::rules::needs!(StarvedSeatsSuspect, |world| {
         let mut world = world.begin();
         world.open_session(3);
@@ -191,7 +191,7 @@ fn an_observer_leaves_seats_whose_only_quorum_has_a_hung_disk() {
 
 #[test]
 fn a_new_seat_executes_the_call_that_no_other_seat_has_answered() {
-    use crate::stepped::World;
+    use paxoskv_support::stepped::World;
     crate::rules::needs!(VotersTakeCallsBack, |mut world| {
         [1, 2].into_iter().for_each(|seat| world.start(seat));
         world.link_all(&[1, 2]);
@@ -208,7 +208,7 @@ fn a_new_seat_executes_the_call_that_no_other_seat_has_answered() {
 
 #[test]
 fn a_full_seat_does_not_deny_a_write_that_it_had_forwarded() {
-    use crate::stepped::World;
+    use paxoskv_support::stepped::World;
     crate::rules::needs!(TakenCallsMayHaveWon, |mut world| {
         [1, 2].into_iter().for_each(|seat| world.start(seat));
         world.link_all(&[1, 2]);

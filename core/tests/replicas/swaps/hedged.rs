@@ -5,7 +5,7 @@ use paxoskv_core::wire::{Message, Outcome, write_frame};
 
 use super::{swap, with_key};
 use crate::rules::needs;
-use crate::stepped::World;
+use paxoskv_support::stepped::World;
 
 /// Also returns the first request, which has not reached seat 1.
 fn start(world: World) -> (World, CallId, Message) {

@@ -16,7 +16,7 @@ use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{CallId, Entry, Generation, KeyVersion, Lease, RequestId, Roster, SavedKey, Value};
 
 use crate::rules::sent_by;
-use crate::stepped::{World, get, key_at};
+use paxoskv_support::stepped::{World, get, key_at};
 
 /// An erasable entry with the value 0. Seat 2 is the home of its latch.
 fn erasable() -> Entry {
@@ -58,12 +58,28 @@ fn is_decision(message: &Message) -> bool {
     matches!(message, Message::Decided { .. } | Message::DecidedRevision { .. })
 }
 
-impl World {
+/// Steps that the tests of swaps share.
+trait SwapSteps {
+    fn has_won(&self, call: CallId) -> bool;
+    /// Makes a call, and lets time pass until it has an outcome.
+    fn finish(&mut self, at: u8, op: Op) -> CallId;
+    fn wins(&mut self, at: u8, op: Op) -> bool;
+    fn revision_of(&self, call: CallId) -> Option<u64>;
+    fn read(&mut self, at: u8) -> Option<u64>;
+    /// Makes a call. Also returns the first message of a kind that the node sends for it.
+    fn capture(&mut self, at: u8, op: Op, is_wanted: fn(&Message) -> bool) -> (CallId, Message);
+    fn saved(&mut self, at: u8) -> Vec<SavedKey>;
+    /// Seats 1 and 2 choose revision 1. Only seat 1 learns that, and fails.
+    fn swap_and_fail(&mut self);
+    /// Seats 2 and 3 end the latch. Seat 1 knows nothing of that, and proposes a swap to seat 2.
+    fn swap_after_end(&mut self) -> CallId;
+}
+
+impl SwapSteps for World {
     fn has_won(&self, call: CallId) -> bool {
         matches!(self.outcome(call), Some(Outcome::Value { won: true, .. } | Outcome::Ended {}))
     }
 
-    /// Makes a call, and lets time pass until it has an outcome.
     fn finish(&mut self, at: u8, op: Op) -> CallId {
         let call = self.call(at, op, Some(5));
         while self.outcome(call).is_none() {
@@ -87,7 +103,6 @@ impl World {
         self.revision_of(call)
     }
 
-    /// Makes a call. Also returns the first message of a kind that the node sends for it.
     fn capture(&mut self, at: u8, op: Op, is_wanted: fn(&Message) -> bool) -> (CallId, Message) {
         let mut call = None;
         let sent = sent_by(self, at, |world| call = Some(world.call(at, op, None)));
@@ -100,7 +115,6 @@ impl World {
         keys.clone()
     }
 
-    /// Seats 1 and 2 choose revision 1. Only seat 1 learns that, and fails.
     fn swap_and_fail(&mut self) {
         self.arrives = Some(|_, to, message| to != 3 && !is_decision(message));
         assert!(self.wins(1, swap(0, 1)));
@@ -108,7 +122,6 @@ impl World {
         self.arrives = None;
     }
 
-    /// Seats 2 and 3 end the latch. Seat 1 knows nothing of that, and proposes a swap to seat 2.
     fn swap_after_end(&mut self) -> CallId {
         self.arrives = Some(|from, to, message| match message {
             Message::Accept { .. } => to == from + 1,

@@ -8,7 +8,7 @@ use paxoskv_core::{Generation, NextRoster, Register, RequestId, SessionId};
 
 use super::{replace, retry, swap, with_key};
 use crate::rules::{needs, sent_by};
-use crate::stepped::{World, get};
+use paxoskv_support::stepped::{World, get};
 
 const RETENTION: u64 = 2;
 
@@ -17,7 +17,14 @@ fn with_retention(mut world: World) -> World {
     with_key(world)
 }
 
-impl World {
+/// Steps around the expiry of receipts.
+trait RetentionSteps {
+    fn rows_in(&self, seat: u8, bucket: &str) -> usize;
+    fn swap_twice_and_wait(&mut self);
+    fn has_forgotten(&mut self, at: u8, op: Op) -> bool;
+}
+
+impl RetentionSteps for World {
     fn rows_in(&self, seat: u8, bucket: &str) -> usize {
         let ids = self.records(seat).into_iter().filter_map(|record| stored_key(&record.key));
         ids.filter(|id| id.bucket() == bucket).count()

@@ -8,7 +8,7 @@ use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, SessionId};
 
 use super::version;
 use crate::rules::needs;
-use crate::stepped::{World, get};
+use paxoskv_support::stepped::{World, get};
 
 const SESSION: SessionId =
     SessionId { incarnation: Incarnation { node: NodeId([9; 16]), boot: SessionId::TTL_BOOT }, n: 0 };

@@ -1,0 +1,241 @@
+//! Every option, variable and configuration key takes effect, or is refused or reported by name.
+
+use std::collections::BTreeSet;
+
+use paxoskv_harness::processes::{Printed, Process, free_port, run, write_secret};
+use serde_json::Value as Json;
+use tempfile::TempDir;
+
+pub(super) const SECRET: &str = "0123456789abcdef0123";
+
+/// A one-seat cluster, and a working directory that has its secret in the file `secret`.
+pub(super) struct Desk {
+    dir: TempDir,
+    at: String,
+    _node: Process,
+}
+
+impl Desk {
+    pub(super) fn new() -> Self {
+        let (dir, at) = (TempDir::new().unwrap(), format!("127.0.0.1:{}", free_port()));
+        let secret = dir.path().join("secret").display().to_string();
+        write_secret(&secret, SECRET);
+        let line = ["node", "1", "--cluster-size=1", "--memory", "--listen", &at, "--secret-file", &secret];
+        let node = Process::start(&line, b"");
+        node.seats(true, 1);
+        Self { dir, at, _node: node }
+    }
+
+    pub(super) fn save(&self, name: &str, contents: impl AsRef<[u8]>) {
+        let path = self.dir.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        write_secret(&path, "");
+        std::fs::write(path, contents).unwrap();
+    }
+
+    /// Runs a command line, which may start with variables. Only the node's address is preset.
+    pub(super) fn run_bare(&self, line: &str, input: &str) -> Printed {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let (variables, words) = words.split_at(words.iter().position(|word| !word.contains('=')).unwrap());
+        let at = format!("PAXOSKV_AT={}", self.at);
+        let by = [&["env", "-C", self.dir.path().to_str().unwrap(), &at], variables].concat();
+        let by: Vec<String> = by.into_iter().map(str::to_owned).collect();
+        Process::start_by(&by, words, input.as_bytes()).end()
+    }
+
+    pub(super) fn run(&self, line: &str) -> Printed {
+        self.run_bare(&format!("PAXOSKV_SECRET_FILE=secret {line}"), "")
+    }
+
+    pub(super) fn shell(&self, variables: &str, script: &str) -> Printed {
+        let line = format!("{variables} node 1 --cluster-size 1 --memory --listen 127.0.0.1:0 --shell");
+        self.run_bare(&line, script)
+    }
+
+    /// Asserts that a command succeeds with exactly one warning, which contains `words`.
+    #[track_caller]
+    pub(super) fn warns(&self, line: &str, words: &str) -> Printed {
+        let printed = self.run(line);
+        assert_eq!((printed.status, printed.err.len()), (Some(0), 1), "{line}: {printed:?}");
+        assert_reports(&printed, words);
+        printed
+    }
+}
+
+#[track_caller]
+pub(super) fn assert_reports(printed: &Printed, words: &str) {
+    assert!(printed.err.iter().any(|line| line.contains(words)), "{words}: {printed:#?}");
+}
+
+/// Walks the command tree through its help, and returns each command with the variables that it reads.
+fn commands(path: &[&str]) -> Vec<(String, BTreeSet<String>)> {
+    let help = run(&[&["help"], path].concat()).done().text();
+    let Some((_, list)) = help.split_once("\nCommands:\n") else {
+        let variables =
+            help.split("[env:").skip(1).map(|rest| rest.split(']').next().unwrap().trim().to_owned());
+        return vec![(path.join(" "), variables.collect())];
+    };
+    let lines = list.lines().take_while(|line| !line.is_empty());
+    let names =
+        lines.filter_map(|line| line[2..].split(' ').next()).filter(|name| !["", "help"].contains(name));
+    names.flat_map(|name| commands(&[path, &[name]].concat())).collect()
+}
+
+/// A valid command line that ends at once, mostly because a file is missing.
+fn line_for(command: &str, variables: &BTreeSet<String>) -> String {
+    let arguments = match command {
+        "put" | "set" => "k v",
+        "swap" => "k v --if-version 0.0",
+        "lock" | "update" => "k -- true",
+        "get" | "erase" | "owner" | "watch" | "bucket create" | "bucket drop" => "k",
+        "node" | "replace" | "resize" => "1",
+        "backup" | "restore" | "inspect" | "man" => "missing/file",
+        "relay" => "--web missing",
+        "completions" => "bash",
+        "ticket" => "--read-only",
+        _ => "",
+    };
+    let secret = if variables.contains("PAXOSKV_SECRET_FILE") { "--secret-file missing" } else { "" };
+    format!("{command} --log info {secret} {arguments}")
+}
+
+#[test]
+fn every_command_names_every_setting_that_it_ignores() {
+    let (desk, commands) = (Desk::new(), commands(&[]));
+    let all: BTreeSet<String> = commands.iter().flat_map(|(_, variables)| variables.clone()).collect();
+    assert!(commands.len() > 25 && all.len() > 60, "{commands:?}");
+    let key = |variable: &str| variable["PAXOSKV_".len()..].to_lowercase().replace('_', "-");
+    let has_key = |key: &String| {
+        !key.starts_with("pass-")
+            && !["seat", "keys-prefix", "set-ttl", "erase-prefix"].contains(&key.as_str())
+    };
+    // The shell of `demo` reads further variables, and is tested below.
+    for (command, own) in commands.iter().filter(|(command, _)| command != "demo") {
+        let line = line_for(command, own);
+        let keys: Vec<String> = all.difference(own).map(|name| key(name)).filter(has_key).collect();
+        desk.save("all.toml", keys.iter().map(|key| format!("{key} = 'x'\n")).collect::<String>());
+        let is_typed = |name: &str| {
+            ["seat", "config"].contains(&&*key(name))
+                || line.contains(&format!("--{}", key(name).trim_start_matches("pass-")))
+        };
+        let empty = own.iter().filter(|name| !is_typed(name)).map(|name| (name.clone(), ""));
+        let unread = all.difference(own).map(|name| (name.clone(), "x"));
+        let misspelt = own.iter().map(|name| (format!("{name}X"), "x"));
+        let set: Vec<_> = empty.chain(unread).chain(misspelt).collect();
+        let variables: String = set.iter().map(|(name, value)| format!("{name}={value} ")).collect();
+        let printed = desk.run_bare(&format!("{variables} --config all.toml {line}"), "");
+        for name in set.into_iter().map(|(name, _)| name).chain(keys.iter().map(|key| format!("`{key}`"))) {
+            assert_reports(&printed, &format!("{name} is ignored"));
+        }
+    }
+}
+
+#[test]
+fn ticket_withholds_the_secret_if_a_pass_may_be_meant() {
+    let desk = Desk::new();
+    let variables = "READ_ONLY=true READONLY=1 PREFIX=a FOR=1h PASS_PREFIX= PASS_BUCKET= PASS_FOR= PASS_READ_ONLY= PASS_TTL=1h";
+    for variable in variables.split(' ') {
+        let printed = desk.run(&format!("PAXOSKV_{variable} ticket"));
+        assert!(printed.failed(2).contains(variable.split('=').next().unwrap()), "{printed:?}");
+        assert_eq!(printed.text(), "");
+    }
+    assert!(desk.run("PAXOSKV_PASS_READ_ONLY=true ticket").done().line().starts_with("pass1."));
+    assert!(desk.run("PAXOSKV_PASS_READ_ONLY=false ticket").done().line().starts_with("PAXOSKV:"));
+    desk.warns("PAXOSKV_READ_ONLY=true ticket --for 1h", "PAXOSKV_PASS_READ_ONLY");
+    desk.warns("PAXOSKV_BUCKET=shop ticket", "the cluster's secret, not a pass");
+}
+
+#[test]
+fn warns_about_options_without_effect() {
+    let desk = Desk::new();
+    for (line, words) in [
+        ("put k v --bound-to-bucket b", "--bound-to-bucket is ignored"),
+        ("PAXOSKV_DEFAULT=d get k --wait", "PAXOSKV_DEFAULT: --default is ignored"),
+        ("PAXOSKV_LOCAL=1 get k --wait", "PAXOSKV_LOCAL is ignored: --wait overrides it"),
+        ("PAXOSKV_TTL=5s set m v", "PAXOSKV_TTL is ignored: `set` does not read it"),
+        ("PAXOSKV_PREFIX=p erase m", "PAXOSKV_PREFIX is ignored: `erase` does not read it"),
+        ("PAXOSKV_TTL=5s put k v", "PAXOSKV_TTL is ignored: `put` does not read it"),
+        ("PAXOSKV_BUCKET=b lock l -- true", "PAXOSKV_BUCKET is ignored"),
+        ("PAXOSKV_SECRET=x get k", "did you mean PAXOSKV_SECRET_FILE?"),
+        ("RUST_LOG=other=debug paxoskv_bukcet=b get k", "did you mean PAXOSKV_BUCKET?"),
+        ("ticket --for 1h --cluster other", "--cluster is ignored"),
+        ("ticket --prefix=", "--prefix is empty"),
+        ("get k --log=", "--log is ignored"),
+        ("get k --log warning", "--log reads \"warning\" as a module"),
+    ] {
+        desk.warns(line, words);
+    }
+    assert_reports(&desk.run("XDG_DATA_HOME=here restore missing"), "XDG_DATA_HOME is ignored");
+    assert_reports(&desk.run("restore missing --data=~/data"), "not expanded");
+    desk.run("PAXOSKV_DATA=d PAXOSKV_FENCING_TOKEN=1 PAXOSKV_SERVICE_HOST=h PAXOSKV_LOCAL=0 get k --wait")
+        .done();
+    desk.run("PAXOSKV_TYPO=1 get k --log error").done();
+}
+
+#[test]
+fn warns_about_misread_configuration() {
+    let desk = Desk::new();
+    desk.run("put k v").done();
+    for (text, line, words) in [
+        ("default = 1.10", "get k", "line 1: `default` is read as 1.1; quote it to keep 1.10"),
+        ("bucket = 2026_01", "keys", "`bucket` is read as 202601"),
+        ("bucket = []", "keys", "`bucket` takes one value"),
+        ("[bucket]\nname = 'b'", "keys", "`bucket` is read as one string"),
+        ("config = 'other'", "keys", "`config` is ignored"),
+        ("\nlocal = true", "get k --wait", "line 2: `local` is ignored: --wait overrides it"),
+    ] {
+        desk.save("c.toml", text);
+        desk.warns(&format!("{line} --config c.toml"), words);
+    }
+    assert!(desk.run("keys --config=").failed(2).contains("--config is empty"));
+    desk.save("c.toml", "secret_file = 'secret'");
+    assert!(desk.run("keys --config c.toml").failed(2).contains("did you mean `secret-file`?"));
+}
+
+#[test]
+fn relative_paths_start_at_the_working_directory() {
+    let desk = Desk::new();
+    desk.save("etc/c.toml", "secret-file = 'secret'");
+    desk.run_bare("keys --config etc/c.toml", "").done();
+    desk.save("etc/secret", "another secret of some length");
+    let printed = desk.run_bare("keys --config etc/c.toml", "");
+    assert_eq!(printed.status, Some(0));
+    assert_reports(&printed, "relative paths start at the working directory");
+}
+
+#[test]
+fn shell_warns_for_each_command() {
+    let desk = Desk::new();
+    desk.save("c.toml", "timeout = '1s'");
+    let script = "put k v --bound-to-bucket b\nget k --json\n";
+    let printed = desk.shell("PAXOSKV_CONFIG=c.toml PAXOSKV_ERASABLE=1", script);
+    assert_reports(&printed, "`timeout` is ignored");
+    assert_reports(&printed, "--bound-to-bucket is ignored");
+    let erasable: Vec<_> = printed.err.iter().filter(|line| line.contains("PAXOSKV_ERASABLE")).collect();
+    assert_eq!(erasable, [r#"{"warnings":["PAXOSKV_ERASABLE is ignored: `get` does not read it"]}"#]);
+    assert_reports(&desk.run("demo --cluster-size 1"), "PAXOSKV_SECRET_FILE is ignored");
+}
+
+#[test]
+fn standard_error_stays_one_json_object() {
+    let desk = Desk::new();
+    for (line, status) in [("get k", 3), ("put k v", 0)] {
+        let printed = desk.run(&format!("PAXOSKV_ONE=1 PAXOSKV_TWO=2 {line} --json"));
+        let object: Json = serde_json::from_str(&printed.err.concat()).unwrap();
+        assert_eq!((printed.status, object["warnings"].as_array().map(Vec::len)), (Some(status), Some(2)));
+    }
+}
+
+#[test]
+fn bench_refuses_addresses_of_different_clusters() {
+    let (one, other) = (Desk::new(), Desk::new());
+    let printed = one.run(&format!("bench --clients 2 --seconds 0.1 --at {},{}", one.at, other.at));
+    assert!(printed.failed(1).contains("different clusters"), "{printed:?}");
+}
+
+#[test]
+fn hints_for_a_vacant_key_fit_the_command() {
+    let desk = Desk::new();
+    assert!(desk.run("swap k v --if-version 0.0").failed(3).ends_with("`set` or `put --mutable`"));
+    assert!(desk.run("erase k").failed(3).ends_with("nothing was erased"));
+}

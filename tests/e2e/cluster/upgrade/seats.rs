@@ -1,0 +1,81 @@
+//! Nodes of two versions of the program, whose protocols differ, are one cluster.
+
+use std::path::Path;
+
+use paxoskv_harness::history::judge;
+use paxoskv_harness::processes::{Cluster, Holder, Signal, program, program_before, run, until};
+
+use crate::faults::kill::{length, load};
+
+/// A holder gives its lock up after half of this without an answer. A busy machine can stall for the default's half.
+const GRACE: [&str; 2] = ["--session-grace", "20s"];
+
+/// Three seats that run the program as it was before.
+pub(crate) fn of_before(before: &Path) -> Cluster {
+    let mut cluster = Cluster::new(&GRACE);
+    for seat in 1..=3 {
+        cluster.start_program(seat, before);
+    }
+    cluster.complete();
+    cluster
+}
+
+#[test]
+fn seats_are_upgraded_one_by_one_and_one_goes_back() {
+    let before = program_before();
+    let mut cluster = of_before(&before);
+    let file = cluster.folder().join("history");
+    let load = load(&cluster, &file, "--keys 5 --gets 40 --erases 10 --clients 8");
+    let grown = || {
+        let so_far = length(&file);
+        until("load", || (length(&file) > so_far).then_some(()));
+    };
+    let mut held = Holder::start(&cluster, program(), "upgraded", &GRACE);
+    let older_client = Holder::start(&cluster, &before, "older client", &GRACE);
+    let (new, old) = (program(), before.as_path());
+    for (seat, program) in [(1, new), (2, new), (2, old), (3, new), (2, new)] {
+        grown();
+        held.restart(&mut cluster, seat, Signal::SIGTERM, program);
+        older_client.linked_to_all();
+        assert_eq!(cluster.json(seat, &["put", "same", "1"])["value"], 1);
+    }
+    grown();
+    load.signal(Signal::SIGINT);
+    load.end().done();
+    assert!(judge(&file) > 100);
+    // Sessions also last in a cluster that stays mixed.
+    held.restart(&mut cluster, 2, Signal::SIGTERM, old);
+    held.assert_outlasts_grace(&cluster);
+    // Both locks were held all the time.
+    held.release();
+    older_client.release();
+    cluster.unharmed();
+}
+
+/// The record format has not changed since the previous release, so a restored cluster can be downgraded too.
+#[test]
+fn the_previous_release_opens_a_restored_store() {
+    let mut cluster = Cluster::up(&[]);
+    cluster.run(1, &["put", "kept", "1"]).done();
+    let file = cluster.folder().join("backup").display().to_string();
+    cluster.run(1, &["backup", &file]).done();
+    (1..=3).for_each(|seat| cluster.kill(seat));
+    std::fs::remove_dir_all(cluster.data(1)).unwrap();
+    run(&["restore", &file, "--data", &cluster.data(1).display().to_string()]).done();
+    cluster.start_program(1, &program_before()).seats(true, 1);
+    assert_eq!(cluster.json(1, &["get", "kept"])["value"], 1);
+}
+
+#[test]
+fn a_store_that_is_taken_out_ends_its_node_whatever_the_others_speak() {
+    let before = program_before();
+    for (seats, others) in [(program(), before.as_path()), (&before, program())] {
+        let mut cluster = of_before(others);
+        cluster.stop(3, Signal::SIGTERM);
+        cluster.start_program(3, seats);
+        cluster.complete();
+        cluster.run(1, &["replace", "3"]).done();
+        let ended = cluster.node(3).end();
+        assert!(ended.ended_by_error().contains("was taken out of seat 3"), "{ended:?}");
+    }
+}

@@ -1,0 +1,78 @@
+//! `paxoskv/workerd` in Cloudflare's runtime: the scripts in `web/tests/workerd`, and the tutorial.
+
+use std::process::Command;
+
+use paxoskv_harness::guide::Reader;
+use paxoskv_harness::processes::program;
+
+use crate::releases::frozen::root;
+use crate::support::bounded::bounded;
+
+fn run(subject: &str) {
+    let script = xtask::before::script(&format!("web/tests/workerd/{subject}.test.mjs"));
+    let output =
+        bounded(Command::new("node").arg(script)).env("PAXOSKV_TEST_PROGRAM", program()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+}
+
+#[test]
+fn join() {
+    run("join");
+}
+
+#[test]
+fn seat() {
+    run("seat");
+}
+
+#[test]
+fn storage() {
+    run("storage");
+}
+
+#[test]
+fn platform() {
+    run("platform");
+}
+
+#[test]
+#[ignore = "takes long, and `examples` restores a backup too"]
+fn backup() {
+    run("backup");
+}
+
+#[test]
+#[ignore = "waits for up to 120 s"]
+fn timers() {
+    run("timers");
+}
+
+#[test]
+fn examples() {
+    run("examples");
+}
+
+#[test]
+fn released() {
+    run("released");
+}
+
+#[test]
+#[ignore = "waits for 160 s"]
+fn eviction() {
+    run("eviction");
+}
+
+/// Runs in a copy of the examples' directory, with wrangler's calls to the internet turned off.
+#[test]
+fn tutorial() {
+    let mut reader = Reader::open("start/workers");
+    reader.prepare(&format!(
+        "(to=$PWD; cd '{}' && cp --parents package.json serve.js */worker.js */wrangler.toml \"$to\" &&
+          ln -s \"$PWD/node_modules\" \"$to\")
+         export WRANGLER_HIDE_BANNER=true WRANGLER_SEND_METRICS=false CLOUDFLARE_CF_FETCH_ENABLED=false
+         export npm_config_offline=true npm_config_update_notifier=false",
+        root().join("web/examples/workers").display()
+    ));
+    reader.finish().unwrap_or_else(|error| panic!("{error}"));
+}

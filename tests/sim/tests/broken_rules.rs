@@ -1,0 +1,356 @@
+//! For each safety rule: without it, the simulation finds something within a few thousand schedules. So the rule is
+//! needed, and the simulation would notice if it were lost.
+//!
+//! To add a rule:
+//!
+//! 1. Add it to `rules!` in `core/src/rules`, with a counterexample.
+//! 2. Guard the code with it, as `Acceptor::prepare` does with `keep_promises()`.
+//! 3. List it here: in `found!` if the simulation detects its absence, in `BY_MODEL` if a world in
+//!    `tests/sim/src/model/broken.rs` does, or in `BY_STEPS` if a scripted test does. An unlisted rule fails the test.
+#![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
+
+use paxoskv_core::{Rule, Rules};
+use paxoskv_sim::model::broken::BROKEN;
+use paxoskv_sim::sim;
+use paxoskv_sim::sim::plan::{
+    BACKLOGS, BACKUPS, CYCLES, FORGETTING, HOT_KEYS, LATE_ANSWERS, LEASES, LOCKS, Plan, RESIZES, SWAPS,
+    TAKE_OVERS, TTL_SESSIONS,
+};
+
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// How many schedules a broken rule may survive.
+const SEEDS: u64 = 20_000;
+
+/// Rules that the model check finds missing at once, and this only after long, if at all.
+const BY_MODEL: &[&str] = &["flags_from_knowers", "win_must_be_in_force"];
+
+/// Those that the simulation of rooms finds.
+const BY_ROOMS: &[&str] = &[
+    "stores_move_to_the_only_seat",
+    "moved_stores_count",
+    "learn_from_predecessor",
+    "successors_must_answer",
+];
+
+/// And those that tests of the core show, which do one step after the other: in `core/tests`, and beside the
+/// machines in `core/src/replica`. The simulation finds them only by luck.
+const BY_STEPS: &[&str] = &[
+    "registers_by_first_revision",
+    "hints_follow_a_loss",
+    "swaps_take_turns",
+    "no_votes_after_an_end",
+    "inquiries_ask_all_seats",
+    "inquiries_end_with_term",
+    "retired_latches_show_no_win",
+    "only_first_tries_carry",
+    "vacancy_follows_the_get",
+    "shared_renewals_keep_a_margin",
+    "stray_puts_may_win",
+    "passengers_precede_the_swap",
+    "heartbeats_from_sending",
+    "suspicion_is_fresh",
+    "nothing_by_generation",
+    "reports_are_complete",
+    "pages_sync_elsewhere",
+    "share_distant_votes",
+    "avoid_detours",
+    "near_seats_compact",
+    "pauses_finish_distant_votes",
+    "shared_votes_by_proposal",
+    "shared_votes_are_durable",
+    "shared_votes_have_flags",
+    "adopted_votes_are_not_shared",
+    "redial_announced",
+    "full_means_no_effect",
+    "read_before_refusing",
+    "close_restarted",
+    "heartbeats_follow_links",
+    "relay_until_direct",
+    "silence_from_last_frame",
+    "latest_contact_counts",
+    "resend_suspicion_queries",
+    "any_voter_confirms",
+    "starved_seats_suspect",
+    "late_clock_replies_count",
+    "durations_count_from_quorum",
+    "refuse_copies",
+    "timeouts_follow_pace",
+    "link_timeouts_grow",
+    "overload_is_not_slow",
+    "leave_stranded_seats",
+    "keep_fences",
+    "fence_what_is_decided",
+    "catch_up_with_fence",
+    "epochs_match",
+    "seal_before_take_over",
+    "bound_seats_are_silent",
+    "raise_to_floor",
+    "seal_before_state",
+    "take_over_from_sealed",
+    "take_over_from_voter",
+    "heartbeats_of_one_roster",
+    "grace_from_take_over",
+    "compactions_await_suspicion",
+    "fill_seats_by_epoch",
+    "roster_needs_quorum",
+    "spares_retry_each_epoch",
+    "rosters_before_refusals",
+    "rivals_void_addresses",
+    "no_bootstrap_after_meeting",
+    "finish_bootstrap",
+    "one_bootstrap_per_founder",
+    "current_holder_only",
+    "persist_bound",
+    "renewals_pass_pauses",
+    "heartbeats_bridge_epochs",
+    "overlaps_are_brief",
+    "sealed_seats_need_both_quorums",
+    "frozen_seats_skip_lost_rosters",
+    "numbers_go_on",
+    "format_follows_changes",
+    "refuse_newer_stores",
+    "later_revisions_answer",
+    "leases_by_revision",
+    "restart_ttl_timers",
+    "hedge_at_slow_seats",
+    "skip_slow_seats",
+    "slow_needs_witnesses",
+    "distant_is_not_slow",
+    "busy_is_not_slow",
+    "own_pause_is_one_step",
+    "slow_seats_stay_slow",
+    "seats_probe_with_observers",
+    "report_isolation",
+    "report_stalled_quorum",
+    "hedges_are_limited",
+    "recall_hedged_swaps",
+    "retries_are_spread",
+    "sleep_lengthens_no_timeout",
+    "retries_have_a_window",
+    "voters_take_calls_back",
+    "taken_calls_may_have_won",
+    "heartbeats_are_extended",
+    "extensions_delay_suspicion",
+    "extensions_are_inherited",
+    "episodes_outlast_heartbeats",
+    "grants_match_the_episode",
+    "scans_of_one_epoch",
+    "waiters_keep_their_place",
+    "seats_take_turns",
+    "lock_turns_expire",
+    "no_wait_for_stragglers",
+    "home_relays_decisions",
+    "finish_for_slow_seats",
+    "isolated_seats_wait",
+    "votes_follow_the_request",
+    "rivals_get_a_round_trip",
+    "receipts_only_rise",
+    "catch_up_with_receipts",
+    "catch_up_with_horizons",
+    "compacted_keys_share_a_horizon",
+    "rows_outlast_their_lease",
+    "retire_unused_only",
+    "retire_when_frozen",
+    "compactions_retire",
+    "ttl_from_sending",
+    "gone_sessions_stay_gone",
+    "renew_while_waiting",
+    "holders_renew_themselves",
+    "named_requests_renew",
+    "unknown_sessions_are_gone",
+    "claims_avoid_late_ends",
+    "releases_end_whole_claims",
+    "thieves_spare_waiters",
+    "remote_holders_learn_of_theft",
+    "releases_keep_other_claims",
+    "further_claims_renew",
+    "requests_announce_intents",
+    "scans_ask_a_quorum",
+    "restore_latest_revision",
+    "restore_skips_revisions",
+];
+
+/// The first seed of the kind of run that exercises a rule.
+fn kind(rule: &str) -> u64 {
+    match rule {
+        "check_opening" | "assert_with_answers" => TAKE_OVERS,
+        "stale_generations" | "get_checks_flags" | "flag_when_accepted" | "own_leases_first" => LATE_ANSWERS,
+        "match_requests" | "bind_to_generation" | "erase_what_was_seen" => LATE_ANSWERS,
+        "highest_accepted_wins" | "put_checks_flags" | "read_after_end" => CYCLES,
+        "fence_before_round_zero" => CYCLES,
+        "finish_ends" | "later_boot_ends" | "check_owner_of_accepted" | "own_ends_are_separate" => LEASES,
+        "relayed_heartbeats" | "grace_from_quorum" | "suspended_is_final" => LOCKS,
+        "queries_end_with_epoch" | "sealed_seats_are_silent" | "taken_over_is_no_vote" => RESIZES,
+        "take_over_from_quorum" | "take_over_undecided" | "take_over_learned" => RESIZES,
+        "pull_state_in_pages" | "own_state_by_epoch" => BACKLOGS,
+        "pause_for_backup" | "backups_omit_later_changes" => BACKUPS,
+        "compaction_needs_quorum" => FORGETTING,
+        "keep_entries_in_force" | "floor_never_falls" | "forget_at_floor" => FORGETTING,
+        "persist_ends" | "catch_up_with_ends" => FORGETTING,
+        "learn_before_next_vote" | "votes_flag_reads" | "finish_minority_revision" => HOT_KEYS,
+        "swap_must_be_in_force" | "bind_to_revision" | "home_once_per_revision" => HOT_KEYS,
+        "keep_receipts" | "receipts_after_next" | "retries_are_marked" | "read_when_behind" => HOT_KEYS,
+        "decided_by_revision" | "watch_revisions" | "tombstone_before_end" => HOT_KEYS,
+        "backups_apply_tombstones" | "receipts_leave_a_horizon" => HOT_KEYS,
+        "revision_votes_are_undecided" | "catch_up_with_revisions" | "write_once_stays" => SWAPS,
+        "finish_tombstones" => SWAPS,
+        "ttl_sessions_are_not_suspected" | "renewals_without_receipts" | "expire_by_swap" => TTL_SESSIONS,
+        _ => 0,
+    }
+}
+
+/// Whether a run has the fault that a rule guards against. Skipping the others saves time.
+fn is_relevant(rule: &str, plan: &Plan) -> bool {
+    match rule {
+        "one_bootstrap" | "distinct_bootstrap_ballots" => plan.double_seat,
+        "suspicion_of_quorum" => plan.jump > 0 && plan.sessions > 0,
+        "grace_from_quorum" => plan.restart > 0,
+        "match_requests" => plan.swarm.always_erasable,
+        "backups_apply_tombstones" => plan.backup > 0,
+        "sync_before_listing" | "sync_waits_for_votes" | "reports_include_votes" => plan.has_lister(),
+        _ => true,
+    }
+}
+
+/// The first schedule that fails without the rule. It has to pass with it.
+fn first_find(rule: &str) -> Option<(u64, String)> {
+    let rules = sim::broken(rule).unwrap_or_else(|why| panic!("{why}"));
+    // Without this rule, schedule 38 fails only after retries that take a minute of CPU time.
+    let first = if rule == "match_requests" { 39 } else { 0 };
+    let mut seeds =
+        (first..SEEDS).map(|n| kind(rule) + n).filter(|seed| is_relevant(rule, &Plan::new(*seed)));
+    let (seed, what) = seeds.find_map(|seed| sim::run(seed, rules).err().map(|what| (seed, what)))?;
+    sim::run(seed, Rules::default()).unwrap_or_else(|what| panic!("fails with all rules, too: {what}"));
+    Some((seed - kind(rule), what))
+}
+
+/// These rules have scripted tests too. This shows that the workloads of whole nodes still reach them.
+#[test]
+fn whole_nodes_show_bugs_of_locks_and_progress() {
+    for (kind, rule) in [
+        (sim::plan::API, "unknown_sessions_are_gone"),
+        (sim::plan::API, "holders_renew_themselves"),
+        (sim::plan::API, "releases_keep_other_claims"),
+        (sim::plan::API, "requests_announce_intents"),
+        (sim::plan::LASTING, "timeouts_follow_pace"),
+        (sim::plan::LASTING, "late_clock_replies_count"),
+        (sim::plan::LASTING, "any_voter_confirms"),
+    ] {
+        let rules = sim::broken(rule).unwrap_or_else(|why| panic!("{why}"));
+        let seed = (kind..kind + SEEDS).find(|seed| sim::run(*seed, rules).is_err());
+        assert!(seed.is_some_and(|seed| sim::run(seed, Rules::default()).is_ok()), "{rule}: {seed:?}");
+    }
+}
+
+#[test]
+fn rooms_stop_without_their_rules() {
+    for rule in BY_ROOMS {
+        let rules = sim::broken(rule).unwrap_or_else(|why| panic!("{why}"));
+        // These rooms shrink, and are orderly.
+        let seed = (1..2_000).step_by(4).find(|seed| rules.on_thread(|| sim::rooms::run(*seed)).is_err());
+        assert!(seed.is_some_and(|seed| sim::rooms::run(seed).is_ok()), "{rule}: {seed:?}");
+    }
+}
+
+macro_rules! found {
+    ($($rule:ident),* $(,)?) => {
+        $(#[test]
+        fn $rule() {
+            let (n, what) = first_find(stringify!($rule)).expect("the simulation passes without this rule");
+            println!("{}: schedule {n} of its kind: {}", stringify!($rule), what.lines().next().unwrap_or_default());
+        })*
+
+        #[test]
+        fn every_rule_is_here() {
+            assert!(BY_MODEL.iter().all(|rule| BROKEN.iter().any(|(found, _)| found == rule)));
+            let elsewhere = |name: &&str| ![BY_MODEL, BY_STEPS, BY_ROOMS].concat().contains(name);
+            let mut here = [$(stringify!($rule)),*];
+            let mut all: Vec<&str> = Rule::ALL.iter().map(|rule| rule.name()).filter(elsewhere).collect();
+            here.sort_unstable();
+            all.sort_unstable();
+            assert_eq!(here.as_slice(), all);
+        }
+    };
+}
+
+found!(
+    persist_before_answer,
+    durable_reads,
+    durable_before_accept,
+    persist_promises,
+    keep_promises,
+    highest_accepted_wins,
+    count_openings,
+    check_opening,
+    assert_with_answers,
+    home_once,
+    home_only,
+    fence_before_round_zero,
+    queries_end_with_epoch,
+    sealed_seats_are_silent,
+    take_over_from_quorum,
+    take_over_undecided,
+    take_over_learned,
+    pull_state_in_pages,
+    own_state_by_epoch,
+    taken_over_is_no_vote,
+    pause_for_backup,
+    backups_omit_later_changes,
+    compaction_needs_quorum,
+    keep_entries_in_force,
+    floor_never_falls,
+    forget_at_floor,
+    persist_ends,
+    catch_up_with_ends,
+    finish_minority,
+    match_queries,
+    count_by_ballot,
+    quorum_of_size,
+    one_store_a_seat,
+    one_bootstrap,
+    distinct_bootstrap_ballots,
+    stale_generations,
+    put_checks_flags,
+    get_checks_flags,
+    flag_when_accepted,
+    read_after_end,
+    own_leases_first,
+    match_requests,
+    bind_to_generation,
+    finish_ends,
+    suspicion_of_quorum,
+    relayed_heartbeats,
+    later_boot_ends,
+    check_owner_of_accepted,
+    grace_from_quorum,
+    own_ends_are_separate,
+    suspended_is_final,
+    erase_what_was_seen,
+    learn_before_next_vote,
+    votes_flag_reads,
+    finish_minority_revision,
+    swap_must_be_in_force,
+    bind_to_revision,
+    home_once_per_revision,
+    keep_receipts,
+    receipts_leave_a_horizon,
+    receipts_after_next,
+    retries_are_marked,
+    revision_votes_are_undecided,
+    catch_up_with_revisions,
+    decided_by_revision,
+    read_when_behind,
+    watch_revisions,
+    write_once_stays,
+    tombstone_before_end,
+    finish_tombstones,
+    backups_apply_tombstones,
+    ttl_sessions_are_not_suspected,
+    renewals_without_receipts,
+    expire_by_swap,
+    sync_before_listing,
+    sync_waits_for_votes,
+    reports_include_votes,
+);
