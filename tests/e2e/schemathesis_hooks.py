@@ -1,50 +1,80 @@
-"""The refusals of valid requests that schemathesis cannot derive from the OpenAPI description."""
+"""Teaches schemathesis the parts of the API that OpenAPI has no keywords for. Nothing here reads an error's text."""
 
+import json
+from decimal import Decimal
+from urllib.parse import parse_qsl, unquote, urlsplit
+
+import jsonschema_rs
 import schemathesis
 from schemathesis.core.failures import ServerError
 from schemathesis.openapi.checks import RejectedPositiveData
 
 
+def parameters_of(request):
+    """The query parameters and headers as they were sent, which includes those that the configuration overrides."""
+    return {**dict(parse_qsl(urlsplit(request.url).query, keep_blank_values=True)), **request.headers}
+
+
+def conflicts_of(case, request):
+    """The operation's `x-conflicts` that the request matches. OpenAPI itself cannot relate two parameters."""
+    schemas = case.operation.schema.raw_schema["components"]["x-conflicts"]
+    names = case.operation.definition.raw.get("x-conflicts", [])
+    return [name for name in names if jsonschema_rs.is_valid(schemas[name], parameters_of(request))]
+
+
+@schemathesis.check
+def refuses_conflicts(context, response, case):
+    """Keeps `x-conflicts` from covering requests that the node accepts."""
+    if response.status_code < 300 and response.request.method == case.operation.method.upper():
+        conflicts = conflicts_of(case, response.request)
+        assert not conflicts, f"accepted in spite of {conflicts}"
+
+
+def fits_64_bits(number):
+    if number.lstrip("-").isdigit():
+        return -(2**63) <= int(number) < 2**64
+    try:
+        return Decimal(number) == Decimal(repr(float(number)))
+    except ArithmeticError:
+        return False
+
+
+def has_oversized_number(case, request):
+    """A schema cannot look into a key's JSON, nor tell the float 1e30 from the integer with that value."""
+    parameters = parameters_of(request)
+    texts = [parameters[name] for name in ("after", "bound_to") if name in parameters]
+    if case.path.endswith("{key}"):
+        texts.append(unquote(urlsplit(request.url).path.removeprefix(case.path.removesuffix("{key}"))))
+    if request.body and case.media_type == "application/json":
+        texts.append(request.body)
+    return not all(fits_64_bits(number) for text in texts for number in numbers_in(text))
+
+
+def numbers_in(text):
+    numbers = []
+    try:
+        json.loads(text, parse_int=numbers.append, parse_float=numbers.append)
+    except ValueError:
+        return []
+    return numbers
+
+
+def is_expected(failure, case, response):
+    request, status = response.request, response.status_code
+    given = parameters_of(request).keys()
+    if isinstance(failure, ServerError) and status == 504:
+        # A generated session has no owner, and a generated deadline can be near, so either may end during the write.
+        has_lease = case.operation.label == "PUT /v1/kv/{key}" and given & {"session", "until", "ttl"}
+        return has_lease and response.json()["code"] == "LeaseEnded"
+    if not isinstance(failure, RejectedPositiveData):
+        return False
+    if status == 412:
+        # Whether a precondition holds depends on the store.
+        return "412" in case.operation.definition.raw["responses"] and given & {"If-Match", "If-None-Match"}
+    is_invalid = status == 400 and response.json()["code"] == "InvalidArgument"
+    return is_invalid and (conflicts_of(case, request) or has_oversized_number(case, request))
+
+
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
-    # A generated session has no owner, and a generated deadline can be near, so either may end during the write.
-    if isinstance(failure, ServerError) and response.status_code == 504:
-        names_lease = any(name in (case.query or {}) for name in ("session", "until"))
-        return not (names_lease and response.json()["code"] == "LeaseEnded")
-    if not isinstance(failure, RejectedPositiveData):
-        return True
-    # Schemathesis does not speak WebSocket.
-    if case.path == "/v1/watches" and response.status_code == 426:
-        return False
-    if response.status_code == 400 and "cannot steal a lock in shared mode" in response.text:
-        return False
-    # The coverage phase counts this value as valid, although the header's pattern forbids it.
-    if str((case.headers or {}).get("Paxoskv-Swap-Id")) == "0" and "malformed Paxoskv-Swap-Id" in response.text:
-        return False
-    # OpenAPI cannot express that one header needs another.
-    if "Paxoskv-Swap-Id" in (case.headers or {}) and response.status_code == 400 and "needs If-Match" in response.text:
-        return False
-    # Nor that a claim takes `timeout` only with a short `wait`.
-    if "timeout" in (case.query or {}) and response.status_code == 400 and "use wait to limit" in response.text:
-        return False
-    # Nor that JSON in a key or a value must fit CBOR exactly.
-    if response.status_code == 400 and "quote it to make it a string" in response.text:
-        return False
-    # Nor that `bound_to_bucket` is checked only together with `bound_to`.
-    is_reserved = str((case.query or {}).get("bound_to_bucket")).startswith("$")
-    if is_reserved and response.status_code == 400 and "is reserved" in response.text:
-        return False
-    # Nor that a listing takes only one of these.
-    has_both = all(name in (case.query or {}) for name in ("consistent", "local"))
-    if has_both and response.status_code == 400 and "both consistent and local" in response.text:
-        return False
-    # Nor that `ttl` needs `set`, and excludes other leases and preconditions.
-    is_ttl_misplaced = any(text in response.text for text in ("ttl needs set", "ttl cannot be combined"))
-    if "ttl" in (case.query or {}) and response.status_code == 400 and is_ttl_misplaced:
-        return False
-    if not any(name in (case.headers or {}) for name in ("If-Match", "If-None-Match")):
-        return True
-    # OpenAPI cannot express that parameters exclude each other.
-    has_excluded = any(name in (case.query or {}) for name in ("set", "until", "session", "bound_to"))
-    is_excluded = has_excluded and response.status_code == 400 and "cannot be combined" in response.text
-    return not (is_excluded or response.status_code in (304, 412))
+    return not is_expected(failure, case, response)

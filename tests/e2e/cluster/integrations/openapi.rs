@@ -11,7 +11,8 @@ fn a_node_answers_whatever_its_description_permits_as_it_says() {
     let cluster = Cluster::up(&[]);
     check(&cluster, &[&format!("http://{}/openapi.json", cluster.address(1))]);
 
-    // Most generated writes have every optional parameter, so the other kinds need runs without them.
+    // Most generated writes have every optional parameter, so the other kinds need runs without them. Also, the
+    // coverage phase cannot put a dot in a header, so its swap IDs are all malformed.
     let mut description = ask(&cluster.address(1), "GET /openapi.json", &[], b"").json();
     for names in [&["Paxoskv-Swap-Id", "ttl"][..], &["If-Match", "If-None-Match"]] {
         for method in ["put", "delete"] {
