@@ -90,13 +90,6 @@ pub mod transport;
 mod types;
 pub mod wire;
 
-// Unit tests share the integration tests' `virtual_time` module, which refers to this crate by its external name.
-#[cfg(test)]
-extern crate self as paxoskv_core;
-#[cfg(test)]
-#[path = "../../tests/support/src/virtual_time.rs"]
-mod virtual_time;
-
 use paxoskv_sorted as sorted;
 
 #[cfg(feature = "admission")]

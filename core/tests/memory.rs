@@ -5,6 +5,7 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
+use futures::{FutureExt, StreamExt};
 use paxoskv_core::replica::{Input, Output, Replica};
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{
@@ -12,6 +13,7 @@ use paxoskv_core::{
     Settings, SwapId,
 };
 use paxoskv_support::stepped::{Loaded, Setup, UNRECORDED, World, get, hello, key, put};
+use paxoskv_support::virtual_time;
 use peak_alloc::PeakAlloc;
 
 #[global_allocator]
@@ -252,4 +254,22 @@ fn a_frame_of_short_messages_takes_no_more_memory_than_its_bytes() {
         let most = most_while_handling(repeated(message, 4 << 20));
         assert!(most < 2 << 20, "{message:02x?}: {most} bytes");
     }
+}
+
+#[test]
+fn dropped_futures_leave_no_wakers() {
+    const POLLS: usize = 100_000;
+    let _alone = ALONE.lock();
+    let mut world = virtual_time::World::new();
+    let cluster = world.slow(Duration::from_millis(50));
+    let lock = world.run(cluster.lock("a")).unwrap();
+    let before = ALLOCATOR.current_usage();
+    for _ in 0..POLLS {
+        assert!(lock.lost().now_or_never().is_none());
+        let mut changes = cluster.statuses();
+        assert!(changes.next().now_or_never().is_some());
+        assert!(changes.next().now_or_never().is_none());
+    }
+    let growth = ALLOCATOR.current_usage().saturating_sub(before);
+    assert!(growth < POLLS, "{POLLS} polls leave {growth} bytes");
 }

@@ -217,8 +217,8 @@ pub(super) async fn try_for(call: &Call, tenure: &Tenure, opened: &Opened, put: 
     tenure.enter(call).await;
     *opened.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.id());
     let put = put.bound_to(&session).due(call.due);
-    #[cfg(test)]
-    if !checks_before_grant() {
+    #[cfg(feature = "broken-rules")]
+    if !crate::rules::Rules::of_thread().check_before_grant() {
         let chosen = put.await?;
         let Some(grant) = Grant::new(session.state()) else { return Ok(Try::Interrupted) };
         return Ok(Try::Granted(Holding { session, grant, token: chosen.generation() }));
@@ -256,17 +256,6 @@ pub(super) async fn wait_for(call: &Call, tenure: &Tenure, opened: &Opened, put:
             other => return Ok(other),
         }
     }
-}
-
-#[cfg(test)]
-thread_local! {
-    /// Disabled by the mutation test that shows why the check is needed.
-    pub(super) static CHECKS_BEFORE_GRANT: std::cell::Cell<bool> = const { std::cell::Cell::new(true) };
-}
-
-#[cfg(test)]
-fn checks_before_grant() -> bool {
-    CHECKS_BEFORE_GRANT.get()
 }
 
 #[cfg(test)]

@@ -37,8 +37,6 @@ mod shared;
 mod stealing;
 mod taking;
 mod tenure;
-#[cfg(test)]
-mod tests;
 
 #[cfg(doc)]
 use crate::Cluster;

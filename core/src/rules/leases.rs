@@ -132,6 +132,8 @@ super::group::group! { $ leases:
     gone_sessions_stay_gone: GoneSessionsStayGone,
     /// A node renews a TTL session for as long as it holds or waits for anything with it.
     renew_while_waiting: RenewWhileWaiting,
+    /// A lock is not granted in a session that was suspended while it waited.
+    check_before_grant: CheckBeforeGrant,
     /// Requests share a renewal for only half of the seats' margin. The rest covers clock drift.
     shared_renewals_keep_a_margin: SharedRenewalsKeepAMargin,
     /// A node renews a waiting client's session only while that holds nothing. The client may be frozen.

@@ -1,6 +1,6 @@
 //! Whole nodes, with handle and driver, over the ports in memory: natively, and in wasm under Node.
 //!
-//! They are one program, since each program would compile what is generic in the core anew.
+//! They share one binary, so that the core's generic code is compiled once.
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
 mod support;
@@ -13,6 +13,8 @@ mod compaction;
 mod contention;
 mod disks;
 mod fairness;
+#[cfg(not(target_family = "wasm"))]
+mod handles;
 #[cfg(not(target_family = "wasm"))]
 mod keys;
 mod leases;

@@ -1,6 +1,6 @@
 //! A few replicas, whose inputs a test hands them one by one.
 //!
-//! They are one program, since each program would compile what is generic in the core anew.
+//! They share one binary, so that the core's generic code is compiled once.
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
 mod addresses;

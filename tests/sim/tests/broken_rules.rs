@@ -157,6 +157,7 @@ const BY_STEPS: &[&str] = &[
     "ttl_from_sending",
     "gone_sessions_stay_gone",
     "renew_while_waiting",
+    "check_before_grant",
     "holders_renew_themselves",
     "named_requests_renew",
     "unknown_sessions_are_gone",

@@ -3,6 +3,7 @@
 mod call_order;
 mod claims;
 mod distant;
+mod exclusion;
 mod leftovers;
 mod remote;
 mod rosters;

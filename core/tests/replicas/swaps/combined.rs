@@ -3,7 +3,7 @@
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{Entry, Generation, RequestId, SwapId, Value};
 
-use super::{erasable, is_decision, swap, version, with_key};
+use super::{SwapSteps, erasable, is_decision, swap, version, with_key};
 use crate::rules::{needs, sent_by};
 use paxoskv_support::stepped::{World, get, key_at};
 

@@ -3,7 +3,7 @@
 use paxoskv_core::replica::Contents;
 use paxoskv_core::wire::{Message, Op, Outcome};
 
-use super::{erasable, replace, version, with_key};
+use super::{SwapSteps, erasable, replace, version, with_key};
 use crate::rules::needs;
 use paxoskv_support::stepped::{World, get, key, key_at, put};
 

@@ -3,7 +3,7 @@
 use paxoskv_core::CallId;
 use paxoskv_core::wire::{Message, Outcome, write_frame};
 
-use super::{swap, with_key};
+use super::{SwapSteps, swap, with_key};
 use crate::rules::needs;
 use paxoskv_support::stepped::World;
 

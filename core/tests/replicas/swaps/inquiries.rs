@@ -5,7 +5,7 @@ use std::time::Duration;
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{CallId, Entry, Error, Generation, Lease, NextRoster, Register, RequestId};
 
-use super::{erasable, is_decision, retry, swap, version, with_key};
+use super::{SwapSteps, erasable, is_decision, retry, swap, version, with_key};
 use crate::rules::{needs, sent_by};
 use paxoskv_support::stepped::{World, key_at, peek};
 

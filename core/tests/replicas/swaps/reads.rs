@@ -2,7 +2,7 @@
 
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 
-use super::{erasable, is_decision, replace, retry, swap, version, with_key};
+use super::{SwapSteps, erasable, is_decision, replace, retry, swap, version, with_key};
 use crate::rules::{needs, sent_by};
 use paxoskv_support::stepped::{World, get, key_at};
 

@@ -4,7 +4,7 @@ use paxoskv_core::replica::Contents;
 use paxoskv_core::wire::Message;
 use paxoskv_core::{Generation, NextRoster, Rule, Rules};
 
-use super::{retry, swap, with_key};
+use super::{SwapSteps, retry, swap, with_key};
 use crate::rules::needs;
 use paxoskv_support::stepped::{World, key_at, peek};
 

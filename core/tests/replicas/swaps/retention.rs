@@ -6,7 +6,7 @@ use paxoskv_core::replica::{Replica, stored_key};
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{Generation, NextRoster, Register, RequestId, SessionId};
 
-use super::{replace, retry, swap, with_key};
+use super::{SwapSteps, replace, retry, swap, with_key};
 use crate::rules::{needs, sent_by};
 use paxoskv_support::stepped::{World, get};
 

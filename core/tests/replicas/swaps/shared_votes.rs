@@ -3,7 +3,7 @@
 use paxoskv_core::wire::{Message, Op, write_frame};
 use paxoskv_core::{Generation, NextRoster, Register, Roster, Seat};
 
-use super::{erasable, is_decision, swap, with_key};
+use super::{SwapSteps, erasable, is_decision, swap, with_key};
 use crate::rules::{needs, sent_by};
 use paxoskv_support::stepped::{World, key, key_at, put};
 

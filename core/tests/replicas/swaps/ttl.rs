@@ -6,7 +6,7 @@ use paxoskv_core::paxos::QueryId;
 use paxoskv_core::wire::{Message, Op, write_frame};
 use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, SessionId};
 
-use super::version;
+use super::{SwapSteps, version};
 use crate::rules::needs;
 use paxoskv_support::stepped::{World, get};
 

@@ -3,7 +3,7 @@
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{Generation, SwapId};
 
-use super::{erasable, is_decision, retry, swap, with_entry, with_key};
+use super::{SwapSteps, erasable, is_decision, retry, swap, with_entry, with_key};
 use crate::rules::{greet, needs, sent_by};
 use paxoskv_support::stepped::{World, key_at};
 

@@ -5,14 +5,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::TryStreamExt;
-
-use super::LockGuard;
-use super::holding::CHECKS_BEFORE_GRANT;
-use crate::api::Listed;
-use crate::random::Random;
-use crate::timer::Timer;
-use crate::types::Error;
-use crate::virtual_time::World;
+use paxoskv_core::recipes::LockGuard;
+use paxoskv_core::{Error, Listed, Rule, Rules, Timer};
+use paxoskv_support::dice::Dice;
+use paxoskv_support::virtual_time::World;
 
 /// A waiter is suspended and resumes, and then the holder releases the lock. Returns the guard, and whether it was
 /// granted in the waiter's original session.
@@ -37,15 +33,14 @@ fn a_pending_lock_of_a_suspended_session_is_not_granted() {
     let (in_first_session, guard) = waits_through_a_suspension().unwrap();
     assert!(!in_first_session && guard.session().state().suspensions <= 1);
 
-    CHECKS_BEFORE_GRANT.set(false);
-    let (in_first_session, _) = waits_through_a_suspension().unwrap();
-    CHECKS_BEFORE_GRANT.set(true);
+    let (in_first_session, _) =
+        Rules::without(Rule::CheckBeforeGrant).on_thread(waits_through_a_suspension).unwrap();
     assert!(in_first_session, "the rule makes no difference");
 }
 
 /// The driver is not polled, so it cannot publish a suspension.
 #[test]
-fn whether_something_is_held_goes_by_the_timer_that_was_given() {
+fn is_held_reads_the_timer() {
     let mut world = World::new();
     let [one, _two, _three] = [1, 2, 3].map(|seat| world.seat(seat));
     let guard = world.run(one.lock("a")).unwrap();
@@ -58,7 +53,7 @@ fn whether_something_is_held_goes_by_the_timer_that_was_given() {
 
 /// Clients at one seat release a lock and immediately request it again. All must get it equally often.
 #[test]
-fn a_lock_goes_around_however_greedy_its_holders_are() {
+fn greedy_clients_get_equal_shares() {
     let mut world = World::new();
     let cluster = world.slow(Duration::from_millis(5));
     let grants = Rc::new(RefCell::new([0; 5]));
@@ -109,7 +104,7 @@ impl Holders {
 
 /// Mixes exclusive and shared requests with random timeouts and periodic suspensions.
 #[test]
-fn whoever_has_a_lock_alone_is_alone() {
+fn an_exclusive_holder_excludes_all_others() {
     for seed in 0..6 {
         let mut world = World::new();
         let seats = [1, 2, 3].map(|seat| world.seat(seat));
@@ -117,11 +112,10 @@ fn whoever_has_a_lock_alone_is_alone() {
         let holders = Rc::new(RefCell::new(Holders::default()));
         for client in 0..8_u8 {
             let (cluster, timer) = (clusters[usize::from(client) % 4].clone(), world.timer.clone());
-            let (holders, mut random) = (holders.clone(), Random::new([seed; 32], client.into()));
+            let (holders, mut dice) = (holders.clone(), Dice::new(seed * 8 + u64::from(client)));
             world.begin(async move {
                 loop {
-                    let mut below =
-                        |most: u64| u64::from_be_bytes(random.name()[..8].try_into().unwrap()) % most;
+                    let mut below = |most| dice.below(most);
                     let (shared, tries) = (below(3) > 0, below(8) == 0);
                     let mut lock = cluster.lock("a").timeout(Duration::from_millis(1 + below(300)));
                     if shared {
@@ -153,7 +147,7 @@ fn whoever_has_a_lock_alone_is_alone() {
 }
 
 #[test]
-fn a_lock_is_shared_until_somebody_wants_it_alone() {
+fn readers_and_writers_keep_their_order() {
     let mut world = World::new();
     let [one, two, three] = [1, 2, 3].map(|seat| world.seat(seat));
     let alone = world.run(one.lock("a").held_by("first")).unwrap();
@@ -197,7 +191,7 @@ fn a_lock_is_shared_until_somebody_wants_it_alone() {
 
 /// Holds for any home seat of the lock's key, and any number of exclusive waiters there.
 #[test]
-fn who_wants_a_lock_shared_for_the_first_time_gets_its_turn() {
+fn the_first_reader_does_not_starve() {
     // There is no network or disk latency here, so one of the seats always loses the race.
     for (name, seat) in ["a", "b", "c", "d"].into_iter().flat_map(|name| [(name, 1), (name, 2)]) {
         let mut world = World::new();
