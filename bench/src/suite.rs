@@ -25,8 +25,10 @@ const TURN: Duration = Duration::from_secs(5);
 pub(crate) async fn run(site: &Site, options: &Options) -> Result<()> {
     let rounds = options.rounds_or(TURN);
     // Parts in a network namespace cannot install anything. A system that is still missing fails only its own rows.
-    let installed =
-        [xtask::setup::tools(&[ZOOKEEPER, REDIS, IP, NFT, NODE]), xtask::etcd::install().map(drop)];
+    let installed = [
+        xtask::tools::setup::tools(&[ZOOKEEPER, REDIS, IP, NFT, NODE]),
+        xtask::tools::etcd::install().map(drop),
+    ];
     for error in installed.into_iter().filter_map(Result::err) {
         eprintln!("warning: {error}");
     }

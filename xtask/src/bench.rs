@@ -1,9 +1,9 @@
 //! The benchmarks in `bench`.
 
-use crate::needs::Need::{Root, Tools};
+use crate::package;
 use crate::run::{all_errors, cargo, cargo_command, command, run, target};
-use crate::tools::{BROWSERS, IP, NFT, NODE, OPENSSL, PROTOC};
-use crate::{needs, package, setup};
+use crate::tools::needs::Need::{Root, Tools};
+use crate::tools::{BROWSERS, IP, NFT, NODE, OPENSSL, PROTOC, needs, setup};
 
 /// Measures: `browser` tabs of real headless browsers, and whatever else `args` say, which `--help` explains.
 ///

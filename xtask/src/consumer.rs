@@ -15,8 +15,8 @@ fn path(name: &str) -> PathBuf {
     target().join("consumer").join(name)
 }
 
-/// The program of `docs/start/libp2p.md`, once [`build_chat`] has built it.
-pub(crate) fn chat() -> PathBuf {
+/// The program of `docs/start/libp2p.md`, once it has been built.
+pub fn chat() -> PathBuf {
     path("target/debug/chat")
 }
 
@@ -26,7 +26,7 @@ fn cargo(application: &Path, arguments: &[&str]) -> Result<(), String> {
 
 /// Builds the application with the README's features, and with the HTTP API. With the default features, it only
 /// resolves the dependencies.
-fn build() -> Result<(), String> {
+pub(crate) fn build() -> Result<(), String> {
     let readme = read(&root().join("README.md"))?;
     let (source, options) = (git_source()?, dependency_options(&readme)?);
 
@@ -70,9 +70,8 @@ pub(crate) fn build_chat() -> Result<(), String> {
     check_versions(&read(&from.join("Cargo.lock"))?, &read(&to.join("Cargo.lock"))?)
 }
 
-/// Builds the application, and runs it and its tests.
+/// Runs the application that [`build`] has built, and its tests.
 pub(crate) fn test() -> Result<(), String> {
-    build()?;
     let small = path("small");
     certificate::self_signed(&small, &["127.0.0.1".to_owned()])?;
     cargo(&small, &["run", "--locked"])?;

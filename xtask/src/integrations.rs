@@ -3,9 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::binaries::{self, Binary};
 use crate::run::{all_errors, command, root, run};
-use crate::{etcd, setup, tools};
+use crate::tools::{self, etcd, setup};
 
 /// Their pins are independent of those in `tests/e2e/requirements.txt`, so they have an environment of their own.
 fn environment() -> PathBuf {
@@ -32,12 +31,12 @@ pub(crate) fn check() -> Result<(), String> {
     ])
 }
 
-pub(crate) fn tooz(binaries: &[Binary]) -> Result<(), String> {
-    test(binaries::program(binaries)?, &["test_tooz.py"])
+pub(crate) fn tooz(program: &Path) -> Result<(), String> {
+    test(program, &["test_tooz.py"])
 }
 
-pub(crate) fn patroni(binaries: &[Binary]) -> Result<(), String> {
-    test(binaries::program(binaries)?, &["test_patroni_store.py", "test_recipe.py", "test_patroni.py"])
+pub(crate) fn patroni(program: &Path) -> Result<(), String> {
+    test(program, &["test_patroni_store.py", "test_recipe.py", "test_patroni.py"])
 }
 
 pub(crate) fn patroni_on_etcd() -> Result<(), String> {

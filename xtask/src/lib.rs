@@ -1,26 +1,19 @@
-//! What the project's own commands are made of. The tests of browsers share its tools, and its server for the page.
+//! The code behind `cargo xtask`. The end-to-end tests and the benchmarks share its tools and its file server.
 
-pub mod before;
 pub mod bench;
-pub mod binaries;
 pub mod certificate;
 pub mod checks;
-mod consumer;
+pub mod consumer;
 pub mod demo;
-pub mod etcd;
 mod files;
 pub mod fuzz;
+pub mod history;
 mod integrations;
-pub mod later;
-pub mod needs;
-mod npm;
 pub mod package;
 pub mod parts;
 pub mod releases;
 pub mod run;
 pub mod rust_tabs;
 pub mod serve;
-pub mod setup;
 pub mod structure;
-pub mod summary;
 pub mod tools;

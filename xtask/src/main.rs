@@ -4,11 +4,12 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use xtask::parts::{self, Build};
+use xtask::parts::process::Job;
+use xtask::parts::summary::Summary;
 use xtask::releases::{self, dist, windows};
 use xtask::run::cargo;
-use xtask::summary::Summary;
-use xtask::{before, bench, checks, demo, fuzz, setup, structure};
+use xtask::tools::setup;
+use xtask::{bench, checks, demo, fuzz, parts, structure};
 
 /// PaxosKV's own commands.
 #[derive(Parser)]
@@ -20,19 +21,24 @@ struct Args {
 
 #[derive(Subcommand)]
 enum Task {
-    /// Run the tests, and print a summary. With `CI=true`, a part that cannot run here is a failure.
+    /// Run the core's unit tests, its scripted tests and some simulated schedules.
+    Quick {
+        /// Run only the tests whose names contain this.
+        filter: Option<String>,
+    },
+    /// Run the checks and tests of CI, and print a summary. With `CI=true`, a part that cannot run here is a failure.
     #[command(after_help = format!("Parts:\n{}", parts::names()))]
     Test(parts::Options),
-    /// Check structure, formatting, dependencies, lints and documentation, and print a summary.
+    /// Check structure, formatting, dependencies, lints and documentation: the group `check` of `test`.
     Check {
-        /// The checks to run [default: all]
+        /// The checks to run, such as `clippy` [default: all]
         checks: Vec<String>,
     },
     /// Check the dependencies for security advisories; needs the network.
     Advisories,
-    /// Run one of the builds that `test` runs in the background.
+    /// Run one part for `test`.
     #[command(hide = true)]
-    Build { build: Build },
+    Part(Job),
     /// Check that the crates compile as others will have them: from their packages, with all features, on other systems.
     Release,
     /// Build the files of a release, with checksums, into `target/dist`.
@@ -46,12 +52,6 @@ enum Task {
     Structure {
         /// The folders of the crates to check [default: those that CI checks]
         crates: Vec<String>,
-    },
-    /// Build the binary of the previous release, and print its path.
-    Before {
-        /// Build the last release without swaps instead.
-        #[arg(long)]
-        without_swaps: bool,
     },
     /// Install what building for browsers and the tests need beyond Rust itself.
     Setup,
@@ -74,11 +74,11 @@ enum Task {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
-    /// Feed arbitrary bytes to what reads what others wrote: all targets in `fuzz/targets`, or one.
+    /// Fuzz the parsers: all targets in `fuzz/targets`, or one.
     Fuzz {
         /// The target.
         target: Option<String>,
-        /// Run each for so many seconds.
+        /// Run each for this many seconds.
         #[arg(long, default_value_t = fuzz::SECONDS)]
         seconds: u64,
         /// Which inputs are tried; 0 for others each time.
@@ -99,19 +99,20 @@ enum Task {
 fn main() -> ExitCode {
     let done = match Args::parse().task {
         Task::Test(options) => return report(parts::test(&options)),
-        Task::Check { checks } => return report(checks::check(&checks)),
+        Task::Check { checks } => {
+            let named = checks.iter().map(|name| format!("check/{name}"));
+            let parts = if checks.is_empty() { vec!["check".into()] } else { named.collect() };
+            return report(parts::test(&parts::Options { parts, ..parts::Options::default() }));
+        }
         Task::Advisories => checks::advisories(),
-        Task::Build { build } => build.run(),
+        Task::Part(job) => job.run(),
+        Task::Quick { filter } => parts::quick(filter.as_deref()),
         Task::Release => releases::check(),
         Task::Dist { artifacts } => dist::build(&artifacts),
         Task::Windows => windows::check(),
         Task::Structure { crates } if crates.is_empty() => structure::check_all(),
         Task::Structure { crates } => {
             structure::check(&crates.iter().map(String::as_str).collect::<Vec<_>>())
-        }
-        Task::Before { without_swaps } => {
-            let commit = if without_swaps { before::BEFORE_SWAPS } else { before::PREVIOUS };
-            before::program(commit).map(|program| println!("{}", program.display()))
         }
         Task::Setup => setup::all(),
         Task::Web(options) => demo::build_and_serve(options),
@@ -145,7 +146,7 @@ fn main() -> ExitCode {
 fn report(summary: Result<Summary, String>) -> ExitCode {
     summary.map_or_else(fail, |summary| {
         println!("\n{summary}");
-        if summary.is_success() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+        if summary.failed() == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     })
 }
 

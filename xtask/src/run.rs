@@ -15,8 +15,11 @@ const LONG: u64 = 5;
 /// How long to wait for more output of a test that has exited. A process that it has leaked may keep the pipe open.
 const LAST_OUTPUT: Duration = Duration::from_secs(2);
 
+/// Commands are shown up to this many characters. Some list hundreds of tests.
+const LONGEST_SHOWN: usize = 300;
+
 /// Variables that tell otherwise equal commands apart.
-const SHOWN_VARIABLES: [&str; 3] = ["PAXOSKV_TEST_OVER", "CHROMEDRIVER", "GECKODRIVER"];
+const SHOWN_VARIABLES: [&str; 2] = ["CHROMEDRIVER", "GECKODRIVER"];
 
 /// The project's root.
 pub fn root() -> &'static Path {
@@ -33,7 +36,7 @@ pub fn target() -> PathBuf {
 
 /// The Cargo that runs this, in the project's root.
 ///
-/// It is not told which package runs it. Some build scripts look at that, and would compile anew what Cargo has compiled
+/// It is not told which package runs it. Some build scripts look at that, and would compile again what Cargo has compiled
 /// when people called it.
 pub fn cargo_command() -> Command {
     let mut command = command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
@@ -209,7 +212,8 @@ pub fn shown(command: &Command) -> String {
     let variables =
         variables.filter_map(|(name, value)| Some(format!("{}={}", name.display(), value?.display())));
     let words = std::iter::once(command.get_program()).chain(command.get_args());
-    variables.chain(words.map(|word| word.display().to_string())).collect::<Vec<_>>().join(" ")
+    let line = variables.chain(words.map(|word| word.display().to_string())).collect::<Vec<_>>().join(" ");
+    if line.chars().count() > LONGEST_SHOWN { format!("{line:.LONGEST_SHOWN$}…") } else { line }
 }
 
 #[cfg(all(test, unix))]

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use crate::run::{all_errors, cargo_command, command, root, run, target};
-use crate::setup::{self, WASM};
+use crate::tools::setup::{self, WASM};
 use crate::tools::{self, WASM_BINDGEN, WASM_PACK};
 
 /// The directory of the tutorial's example.

@@ -25,7 +25,7 @@ pub(crate) fn devices(program: Option<&Path>, rounds: usize) -> Result<Vec<Timin
     ensure!(program.is_file(), "{} is not a file", program.display());
     let file = tempfile::NamedTempFile::new()?;
     run(cargo_command()
-        .args(["test", "--locked", "--workspace", "--test", "browser", SCENARIO])
+        .args(["test", "--locked", "--workspace", "--test", "npm", SCENARIO, "--", "--ignored"])
         .env("PAXOSKV_TEST_PROGRAM", program)
         .env("PAXOSKV_TEST_ROUNDS", rounds.to_string())
         .env("PAXOSKV_TEST_TIMINGS", file.path()))

@@ -37,44 +37,58 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// An argument for Chromium: the timers of a tab that has been hidden for a second fire once a minute.
 pub const THROTTLED: &str = "--enable-features=IntensiveWakeUpThrottling:grace_period_seconds/1";
 
-/// Makes a test for each browser of a function that takes the [`Kind`].
+/// Makes a test in Chromium and one in Firefox of each function, which takes the [`Kind`].
+///
+/// `name: long` puts both in the long tier, and `name: long_in_firefox` only the second.
 #[macro_export]
 macro_rules! in_both_browsers {
-    ($($test:ident),+ $(,)?) => {
+    ($($test:ident $(: $tier:ident)?),+ $(,)?) => {
         mod chromium {
-            $(#[test]
-            fn $test() {
-                super::$test($crate::Kind::Chromium);
-            })+
+            $($crate::in_browser!(Chromium $test $($tier)?);)+
         }
         mod firefox {
-            $(#[test]
-            fn $test() {
-                super::$test($crate::Kind::Firefox);
-            })+
+            $($crate::in_browser!(Firefox $test $($tier)?);)+
         }
     };
 }
 
-/// Likewise for WebKit: what does not need a tab to crash, or a browser to have a profile.
+/// Likewise for WebKit, always in the long tier. It cannot crash a tab, or keep a profile.
 #[macro_export]
 macro_rules! in_webkit {
     ($($test:ident),+ $(,)?) => {
         mod webkit {
-            $(#[test]
-            fn $test() {
-                super::$test($crate::Kind::WebKit);
-            })+
+            $($crate::in_browser!(WebKit $test long);)+
         }
     };
 }
 
-/// For what works everywhere.
+/// Combines [`in_both_browsers`] and [`in_webkit`].
 #[macro_export]
 macro_rules! in_all_browsers {
-    ($($test:ident),+ $(,)?) => {
-        $crate::in_both_browsers!($($test),+);
+    ($($test:ident $(: $tier:ident)?),+ $(,)?) => {
+        $crate::in_both_browsers!($($test $(: $tier)?),+);
         $crate::in_webkit!($($test),+);
+    };
+}
+
+/// One test of the macros above.
+#[macro_export]
+macro_rules! in_browser {
+    (Chromium $test:ident long_in_firefox) => {
+        $crate::in_browser!(Chromium $test);
+    };
+    (Firefox $test:ident long_in_firefox) => {
+        $crate::in_browser!(Firefox $test long);
+    };
+    ($kind:ident $test:ident long) => {
+        $crate::in_browser!($kind $test #[ignore = "long"]);
+    };
+    ($kind:ident $test:ident $(#[$ignore:meta])?) => {
+        #[test]
+        $(#[$ignore])?
+        fn $test() {
+            super::$test($crate::Kind::$kind);
+        }
     };
 }
 

@@ -7,7 +7,7 @@ use std::sync::{LazyLock, Mutex};
 
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
-use xtask::{before, later};
+use xtask::history::{self, future};
 
 const BARE: &str = include_str!("bare.html");
 
@@ -77,11 +77,11 @@ impl Site {
                 .unwrap();
         }
         for (name, release) in [
-            ("before", before::package_folder(before::PREVIOUS)),
-            ("before-swaps", before::package_folder(before::BEFORE_SWAPS)),
-            ("before-queue", before::package_folder(before::BEFORE_QUEUE)),
-            ("previous-rooms", before::rooms_folder(before::PREVIOUS)),
-            ("later", later::package_folder()),
+            ("before", history::package_folder(history::PREVIOUS_PROTOCOL)),
+            ("before-swaps", history::package_folder(history::BEFORE_SWAPS)),
+            ("before-queue", history::package_folder(history::BEFORE_QUEUE)),
+            ("previous-rooms", history::rooms_folder(history::PREVIOUS_PROTOCOL)),
+            ("later", future::package_folder()),
         ] {
             let page = BARE.replace("/pkg/", &format!("/{name}/"));
             std::fs::write(folder.path().join(format!("{name}.html")), page).unwrap();
@@ -137,7 +137,7 @@ impl Site {
         format!("{}libp2p.html", self.url())
     }
 
-    /// The address of the bare page with the package of the previous release.
+    /// The address of the bare page with the last package of the previous protocol version.
     pub fn before_url(&self) -> String {
         format!("{}before.html", self.url())
     }

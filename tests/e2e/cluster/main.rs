@@ -1,10 +1,9 @@
 //! Real processes on loopback, with real disks and sockets. Each directory groups related subjects.
 //!
-//! They are one program, since each program would compile what they share anew.
+//! They share one binary, so that their common code is compiled once.
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 
-mod before_swaps;
 mod cli;
 mod faults;
 mod http;

@@ -1,6 +1,6 @@
-//! Tabs of real headless browsers. Each directory groups related subjects.
+//! The npm package in real browsers, Node and workerd. Each directory groups related subjects.
 //!
-//! They are one program, since each program would compile what they share anew.
+//! They share one binary, so that their common code is compiled once.
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 

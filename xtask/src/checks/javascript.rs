@@ -1,8 +1,8 @@
 //! Static checks of the JavaScript. Their scripts are in `web/lint`.
 
-use crate::npm;
 use crate::run::{all_errors, command, run};
 use crate::tools::NODE;
+use crate::tools::npm;
 
 const ESLINT: &str = "web/node_modules/eslint/bin/eslint.js";
 

@@ -6,15 +6,14 @@ mod workerd;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
 use crate::files::failed;
 use crate::run::{cargo_command, command, output, root, run, target};
-use crate::setup::{self, WASM};
-use crate::tools::{NODE, NPM, WASM_BINDGEN};
+use crate::tools::setup::{self, WASM};
+use crate::tools::{NODE, NPM, WASM_BINDGEN, npm};
 
 /// A build of the crate: an entry of the package, with a folder of its own.
 struct Build {
@@ -265,32 +264,19 @@ fn shorter_paths() -> Vec<String> {
     registries.map(|registry| format!("--remap-path-prefix={}=", registry.path().display())).collect()
 }
 
-/// Checks the package's types, by examples in strict TypeScript, and bundles the one that is a page.
-///
-/// # Errors
-///
-/// The types are wrong.
-pub fn examples_of_package() -> Result<(), String> {
-    install_examples()?;
-    let npm = NPM.need()?;
-    let prefix = ["--prefix", "web/examples/typescript"];
-    run(command(&npm).args(prefix).args(["run", "check"]))?;
-    run(command(&npm)
-        .args(prefix)
-        .args(["run", "bundle", "--"])
-        .arg(format!("--outdir={}", examples().display())))
+/// Checks the package's types, by the examples in strict TypeScript that a source tree has.
+pub(crate) fn check_types(tree: &Path) -> Result<(), String> {
+    run(command(NPM.need()?).args(["run", "check"]).current_dir(tree.join("web/examples/typescript")))
 }
 
-/// Installs the dependencies of the examples, which include a copy of the package, once per run.
-pub(crate) fn install_examples() -> Result<(), String> {
-    static INSTALLED: OnceLock<Result<(), String>> = OnceLock::new();
-    let install = || {
-        setup::tools(&[NODE, NPM])?;
-        run(command(NPM.need()?)
-            .args(["ci", "--no-audit", "--no-fund"])
-            .current_dir(folder().join("examples")))
-    };
-    INSTALLED.get_or_init(install).clone()
+/// Installs the dependencies of the examples, which include a copy of the package, and bundles the one that is a page.
+pub(crate) fn build_examples() -> Result<(), String> {
+    npm::install_tools()?;
+    run(command(NPM.need()?).args(["ci", "--no-audit", "--no-fund"]).current_dir(folder().join("examples")))?;
+    npm::install("web/examples/workers")?;
+    run(command(NPM.need()?)
+        .args(["--prefix", "web/examples/typescript", "run", "bundle", "--"])
+        .arg(format!("--outdir={}", examples().display())))
 }
 
 /// Where the bundled example is.

@@ -5,8 +5,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 
 use crate::files::{copy, failed, write};
-use crate::npm;
 use crate::run::{command, run};
+use crate::tools::npm;
 use crate::tools::{NODE, NPM};
 
 const OPTIONS: &[&str] = &[

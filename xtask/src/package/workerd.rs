@@ -6,9 +6,9 @@
 use std::fs;
 use std::path::Path;
 
-use crate::npm;
 use crate::run::{command, root, run};
 use crate::tools::NODE;
+use crate::tools::npm;
 
 /// The default stack of 1 MiB would be most of each instance's memory, and all requests share 128 MB.
 pub(crate) const SMALL_STACK: &str = "-Clink-arg=-zstack-size=262144";

@@ -1,240 +1,205 @@
-//! The parts of the tests, with what each one needs.
+//! All parts, in the order in which each queue runs them.
 
-use super::builds::Build;
-use super::native::{self, BROWSER, CLUSTER, INSTRUCTIONS, NETWORK};
-use super::{previous, wasm};
-use crate::before::{BEFORE_QUEUE, BEFORE_SWAPS, PREVIOUS};
-use crate::binaries::Binary;
-use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
+use super::binaries::{self, Tier};
+use super::e2e::{self, Cluster, Network, Npm};
+use super::part::{Part, Queue};
+use super::released::Suite;
+use super::{known_failures, native, wasm};
+use crate::history::{self, BEFORE_QUEUE, BEFORE_SWAPS, PREVIOUS, PREVIOUS_PROTOCOL, future};
 use crate::releases::{dist, semver};
+use crate::run::root;
+use crate::tools::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
-    BROWSERS, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE, NPM, OPENSSL, POSTGRES,
-    PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS, SYSTEMD_ANALYZE, VALGRIND,
-    WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
+    ACTIONLINT, BROWSERS, CARGO_DENY, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE,
+    NPM, OPENSSL, POSTGRES, PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS,
+    SYSTEMD_ANALYZE, VALGRIND, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
 };
-use crate::{checks, consumer, fuzz, integrations, package};
+use crate::{checks, consumer, fuzz, integrations, package, rust_tabs, structure};
 
-/// The native test binaries that a part runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Binaries {
-    None,
-    /// Only `paxoskv`.
-    Program,
-    /// This one of `tests/e2e`, and `paxoskv`.
-    One(&'static str),
-    All,
+type Run = fn() -> Result<(), String>;
+
+const NAMESPACES: &[Need] = &[Root, Tools(&[IP, NFT])];
+const BINDGEN: &[Need] = &[Wasm, Tools(&[WASM_BINDGEN, WASM_TEST_RUNNER])];
+const SCRIPTS: Need = Tools(&[NODE, NPM, CURL, NGINX, OPENSSL, PYTHON]);
+
+/// The inputs of the simulation.
+const SIM: &[&str] = &["core/src", "sorted", "tests/sim", "tests/support"];
+/// The sources of the crates and the binary, which embeds the page and the HTTP client.
+const PRODUCT: &[&str] = &["core/src", "links", "node", "sorted", "transport-*", "web/js", "web/www"];
+const MANUAL: &[&str] = &["README.md", "docs"];
+
+/// The deterministic parts come first. Then come those that mostly wait, which leaves time for the builds.
+pub(super) fn all() -> Vec<Part> {
+    let groups = [deterministic(), builds(), lints(), processes(), javascript(), long()];
+    groups.into_iter().flatten().collect()
 }
 
-/// A part of the tests: one line of the summary.
-pub(super) struct Part {
-    /// `group/name`.
-    pub(super) name: &'static str,
-    /// Whether it is in the long tier.
-    pub(super) long: bool,
-    pub(super) needs: &'static [Need],
-    pub(super) builds: &'static [Build],
-    pub(super) binaries: Binaries,
-    pub(super) run: fn(&[Binary]) -> Result<(), String>,
+fn deterministic() -> Vec<Part> {
+    let native = |name, run| Part::new(name, run).after(&["build/native"]);
+    vec![
+        Part::new("check/structure", structure::check_all),
+        Part::new("check/formatting", checks::formatting),
+        Part::new("check/versions", checks::versions::check),
+        Part::new("build/native", binaries::build),
+        Part::new("check/references", checks::docs::check).needs(&[Commit("HEAD")]),
+        Part::new("check/javascript", checks::javascript::check).needs(&[Tools(&[NODE, NPM])]),
+        Part::new("check/dependencies", checks::dependencies).needs(&[Tools(&[CARGO_DENY])]),
+        Part::new("check/workflows", checks::workflows).needs(&[Commit("HEAD"), Tools(&[ACTIONLINT])]),
+        Part::new("native/cargo-test", native::cargo_test).reads(PRODUCT).reads(SIM).reads(&[
+            "README.md",
+            "core",
+            "packaging",
+            "tests/compat",
+            "tests/e2e/smoke",
+            "tests/harness",
+        ]),
+        native("native/others", native::others),
+        native("native/sim", native::sim).reads(SIM),
+        native("native/instructions", native::instructions).needs(&[Tools(&[VALGRIND])]).reads(SIM),
+    ]
 }
 
-impl Part {
-    const fn new(name: &'static str, binaries: Binaries, run: fn(&[Binary]) -> Result<(), String>) -> Self {
-        Self { name, long: false, needs: &[], builds: &[], binaries, run }
-    }
-
-    const fn needs(self, needs: &'static [Need]) -> Self {
-        Self { needs, ..self }
-    }
-
-    const fn after(self, builds: &'static [Build]) -> Self {
-        Self { builds, ..self }
-    }
-
-    const fn long(self) -> Self {
-        Self { long: true, ..self }
-    }
+fn builds() -> Vec<Part> {
+    let build = |name, run| Part::new(name, run).queue(Queue::Builds);
+    let package = |name, run| Part::new(name, run).needs(BINDGEN).queue(Queue::Packages);
+    vec![
+        package("build/package", package::assemble).needs(&[Tools(&[NODE, NPM])]),
+        package("build/examples", package::build_examples).after(&["build/package"]),
+        package("build/other-packages", || {
+            history::package(PREVIOUS_PROTOCOL).and_then(|()| future::package())
+        })
+        .needs(&[Commit(PREVIOUS_PROTOCOL)])
+        .after(&["build/package"]),
+        package("build/rust-tabs", rust_tabs::build).needs(&[Tools(&[WASM_PACK])]),
+        build("build/previous", || history::build_program(PREVIOUS_PROTOCOL))
+            .after(&["build/native"])
+            .needs(&[Commit(PREVIOUS_PROTOCOL)]),
+        build("build/wasm-tests", wasm::build).needs(BINDGEN),
+        build("build/consumer", consumer::build).needs(&[Commit("HEAD")]),
+        package("build/old-releases", history::build_old_releases)
+            .needs(&[Commit(BEFORE_SWAPS), Commit(BEFORE_QUEUE)])
+            .after(&["build/previous"]),
+        build("build/chat", consumer::build_chat).needs(&[Commit("HEAD")]),
+    ]
 }
 
-const NAMESPACES: Need = Tools(&[IP, NFT]);
-const BINDGEN: Need = Tools(&[WASM_BINDGEN, WASM_TEST_RUNNER]);
-const PAGES: Need = Tools(&[NODE, NPM, CURL, NGINX, OPENSSL, PYTHON]);
+fn lints() -> Vec<Part> {
+    let lint = |name, run| Part::new(name, run).queue(Queue::Builds);
+    let rust = |name, run| lint(name, run).reads(&["*.rs", "clippy.toml"]).reads(PRODUCT);
+    vec![
+        lint("check/python", integrations::check).needs(&[Tools(&[PYTHON])]).reads(&["integrations"]),
+        rust("check/clippy", checks::clippy_native),
+        rust("check/clippy-wasm", checks::clippy_wasm).needs(&[Wasm]),
+        rust("check/documentation", || checks::documentation(&[])),
+    ]
+}
 
-/// With `--check`, the first part. Later parts write files that these checks would read.
-pub(super) const SOURCES: Part = Part::new("check/sources", Binaries::None, |_| checks::sources());
+/// A part that runs one of the binaries in `tests/e2e`.
+fn e2e(name: &'static str, run: Run) -> Part {
+    let harness = ["core/tests/keys.tsv", "packaging", "tests/compat", "tests/harness", "tests/support"];
+    Part::new(name, run).after(&["build/native"]).reads(PRODUCT).reads(&harness)
+}
 
-/// With `--check`, the last part.
-pub(super) const LINTS: Part = Part::new("check/lints", Binaries::None, |_| Ok(())).after(&[Build::Lints]);
+fn processes() -> Vec<Part> {
+    let cluster = |name, run| e2e(name, run).reads(&["tests/e2e/cluster"]);
+    let network = |name, run| e2e(name, run).needs(NAMESPACES).reads(&["tests/e2e/network"]);
+    vec![
+        cluster("cluster/processes", || Cluster::Processes.run()),
+        cluster("cluster/integrations", || Cluster::Integrations.run())
+            .needs(&[SCRIPTS, Tools(&[PROMETHEUS, SCHEMATHESIS])])
+            .reads(MANUAL)
+            .reads(&["tests/e2e", "web"]),
+        cluster("previous/http-client", || Suite::of(PREVIOUS)?.http_client())
+            .needs(&[SCRIPTS, Commit(PREVIOUS)]),
+        network("network/partitions", || Network::Partitions.run())
+            .needs(&[Tools(&[CURL, KUBERNETES_VALIDATE, SYSTEMD_ANALYZE])])
+            .reads(MANUAL)
+            .reads(&["tests/e2e/requirements.txt"]),
+        network("network/paths", || Network::Paths.run()).needs(&[Tools(&[CURL, NODE, NPM])]),
+        cluster("cluster/upgrade", || Cluster::Upgrade.run()).after(&["build/previous"]),
+        network("network/nemesis", || Network::Nemesis.run())
+            .needs(&[SCRIPTS])
+            .after(&["build/previous", "build/package"])
+            .reads(&["web"]),
+    ]
+}
 
-/// All parts, in the order in which they run. Those that mostly wait come first, which leaves time for the builds
-/// of the later ones.
-pub(super) const PARTS: &[Part] = &[
-    Part::new("cluster/processes", Binaries::One(CLUSTER), native::cluster),
-    Part::new("cluster/transports", Binaries::One(CLUSTER), native::transports),
-    Part::new("cluster/more-transports", Binaries::One(CLUSTER), native::more_transports).long(),
-    Part::new("cluster/rolling", Binaries::One(CLUSTER), native::long_rolling).long(),
-    Part::new("cluster/integrations", Binaries::One(CLUSTER), native::integrations).needs(&[Tools(&[
-        CURL,
-        NGINX,
-        NODE,
-        OPENSSL,
-        PYTHON,
-        PROMETHEUS,
-        SCHEMATHESIS,
-    ])]),
-    Part::new("network/partitions", Binaries::One(NETWORK), native::partitions).needs(&[
-        Root,
-        NAMESPACES,
-        Tools(&[CURL, KUBERNETES_VALIDATE, SYSTEMD_ANALYZE]),
-    ]),
-    Part::new("network/paths", Binaries::One(NETWORK), native::paths).needs(&[
-        Root,
-        NAMESPACES,
-        Tools(&[CURL, NODE, NPM]),
-    ]),
-    Part::new("network/tooz", Binaries::Program, integrations::tooz)
-        .needs(&[Root, NAMESPACES, Tools(&[OPENSSL, PYTHON])])
-        .long(),
-    Part::new("network/patroni", Binaries::Program, integrations::patroni)
-        .needs(&[Root, NAMESPACES, Tools(&[CURL, OPENSSL, POSTGRES, PYTHON])])
-        .long(),
-    Part::new("network/patroni-etcd", Binaries::None, |_| integrations::patroni_on_etcd())
-        .needs(&[Root, NAMESPACES, Tools(&[POSTGRES, PYTHON])])
-        .long(),
-    Part::new("native/quick", Binaries::None, native::quick),
-    Part::new("native/tests", Binaries::All, native::tests),
-    Part::new("native/instructions", Binaries::One(INSTRUCTIONS), native::instructions)
-        .needs(&[Tools(&[VALGRIND])]),
-    Part::new("cluster/upgrade", Binaries::One(CLUSTER), native::upgrade)
-        .needs(&[Commit(PREVIOUS)])
-        .after(&[Build::Previous]),
-    Part::new("network/nemesis", Binaries::One(NETWORK), native::nemesis)
-        .needs(&[Root, NAMESPACES, Commit(PREVIOUS)])
-        .after(&[Build::Previous]),
-    Part::new("wasm/core", Binaries::None, wasm::under_node)
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE])])
-        .after(&[Build::WasmTests]),
-    Part::new("wasm/sockets", Binaries::None, wasm::sockets)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS)])
-        .after(&[Build::WasmTests]),
-    Part::new("wasm/webrtc", Binaries::None, wasm::webrtc)
-        .needs(&[Wasm, BINDGEN, Tools(&[WASM_PACK]), Tools(BROWSERS)])
-        .after(&[Build::WasmTests]),
-    Part::new("wasm/bindings", Binaries::None, wasm::bindings)
-        .needs(&[Wasm, BINDGEN, Tools(&[WASM_PACK]), Tools(BROWSERS)])
-        .after(&[Build::WasmTests]),
-    Part::new("network/counters", Binaries::One(NETWORK), native::counters)
-        .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(&[NODE, NGINX])])
-        .after(&[Build::Package]),
-    Part::new("browser/sizes", Binaries::None, |_| package::check_sizes())
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM])])
-        .after(&[Build::Package]),
-    Part::new("browser/workerd", Binaries::One(BROWSER), |binaries| native::workerd(binaries, &[]))
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM, CURL])])
-        .after(&[Build::Package]),
-    Part::new("browser/eviction", Binaries::One(BROWSER), |binaries| {
-        native::workerd(binaries, &["--ignored"])
-    })
-    .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM])])
-    .after(&[Build::Package])
-    .long(),
-    Part::new("browser/tabs", Binaries::One(BROWSER), native::tabs)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), PAGES])
-        .after(&[Build::Package]),
-    Part::new("browser/devices", Binaries::One(BROWSER), native::devices)
-        .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(BROWSERS), PAGES])
-        .after(&[Build::Package]),
-    Part::new("browser/slow-devices", Binaries::One(BROWSER), native::slow_devices)
-        .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(BROWSERS), PAGES, Tools(&[COTURN])])
-        .after(&[Build::Package])
-        .long(),
-    Part::new("browser/versions", Binaries::One(BROWSER), native::versions)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS)])
-        .after(&[Build::Package, Build::OtherPackages]),
-    Part::new("browser/rust", Binaries::One(BROWSER), native::rust_tabs)
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(PREVIOUS)])
-        .after(&[Build::Package, Build::OtherPackages, Build::RustTabs]),
-    Part::new("browser/more-firefox", Binaries::One(BROWSER), native::more_firefox)
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(PREVIOUS)])
-        .after(&[Build::Package, Build::OtherPackages, Build::RustTabs])
-        .long(),
-    // Its build can use all cores, so it leaves the idle time of earlier parts to the lints, which cannot.
-    Part::new("native/consumer", Binaries::None, |_| consumer::test()).needs(&[Commit("HEAD")]),
-    Part::new("browser/chat", Binaries::One(BROWSER), native::chat)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit("HEAD")])
-        .after(&[Build::Package])
-        .long(),
-    Part::new("previous/types", Binaries::None, previous::types)
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM]), Commit(PREVIOUS)])
-        .after(&[Build::Package])
-        .long(),
-    Part::new("previous/node", Binaries::One(BROWSER), previous::under_node)
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM]), Commit(PREVIOUS)])
-        .after(&[Build::Package])
-        .long(),
-    Part::new("previous/http-client", Binaries::One(CLUSTER), previous::http_client)
-        .needs(&[Tools(&[NODE, NGINX, OPENSSL]), Commit(PREVIOUS)])
-        .long(),
-    Part::new("previous/workerd", Binaries::One(BROWSER), previous::workerd)
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM]), Commit(PREVIOUS)])
-        .after(&[Build::Package])
-        .long(),
-    Part::new("previous/bindings", Binaries::None, previous::bindings)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS)])
-        .long(),
-    Part::new("previous/conformance", Binaries::One(BROWSER), previous::conformance)
-        .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(BROWSERS), PAGES, Commit(PREVIOUS)])
-        .after(&[Build::Package])
-        .long(),
-    Part::new("previous/rust-tabs", Binaries::One(BROWSER), previous::conformance_of_rust_tabs)
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(PREVIOUS)])
-        .after(&[Build::Package, Build::RustTabs])
-        .long(),
-    Part::new("cluster/before-swaps", Binaries::One(CLUSTER), native::upgrade_before_swaps)
-        .needs(&[Commit(BEFORE_SWAPS)])
-        .after(&[Build::BeforeSwaps])
-        .long(),
-    Part::new("browser/before-swaps", Binaries::One(BROWSER), native::tabs_before_swaps)
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(BEFORE_SWAPS)])
-        .after(&[Build::Package, Build::PackageBeforeSwaps, Build::RustTabs])
-        .long(),
-    Part::new("browser/before-queue", Binaries::One(BROWSER), native::before_queue)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(BEFORE_QUEUE)])
-        .after(&[Build::Package, Build::BeforeQueue])
-        .long(),
-    Part::new("browser/previous-rooms", Binaries::One(BROWSER), native::previous_rooms)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS)])
-        .after(&[Build::Package, Build::PreviousRooms])
-        .long(),
-    Part::new("browser/slow", Binaries::One(BROWSER), native::slow_tabs)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), PAGES])
-        .after(&[Build::Package])
-        .long(),
-    Part::new("browser/webkit", Binaries::One(BROWSER), native::webkit)
-        .needs(&[
-            Wasm,
-            BINDGEN,
-            Tools(WEBKIT),
-            PAGES,
-            Commit(PREVIOUS),
-            Commit(BEFORE_SWAPS),
-            Commit(BEFORE_QUEUE),
-        ])
-        .after(&[Build::Package, Build::OtherPackages, Build::PackageBeforeSwaps, Build::BeforeQueue])
-        .long(),
-    Part::new("native/fuzz", Binaries::None, |_| fuzz::test())
-        .needs(&[Tools(&[CXX])])
-        .after(&[Build::Fuzz])
-        .long(),
-    Part::new("native/long-searches", Binaries::All, native::long_searches).long(),
-    Part::new("native/dist", Binaries::None, |_| dist::build(&[]))
-        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM, MUSL_GCC, READELF])])
-        .after(&[Build::Package])
-        .long(),
-    Part::new("native/tls-fallback", Binaries::None, native::tls_without_features).long(),
-    Part::new("previous/crates", Binaries::None, |_| semver::check())
-        .needs(&[Wasm, Tools(&[SEMVER_CHECKS]), Commit(PREVIOUS)])
-        .long(),
-    Part::new("native/more-lints", Binaries::None, |_| checks::more_lints())
-        .needs(&[Wasm, Tools(&[PROTOC])])
-        .long(),
-];
+/// A part that runs the binary in `tests/e2e/npm`.
+fn npm(name: &'static str, run: Run) -> Part {
+    let tests = ["tests/browser-harness", "tests/conformance", "tests/e2e/npm", "tests/rust-tabs", "web"];
+    e2e(name, run).needs(&[SCRIPTS]).after(&["build/examples"]).reads(&tests).reads(MANUAL)
+}
+
+fn browsers(name: &'static str, run: Run) -> Part {
+    npm(name, run).needs(&[Tools(BROWSERS)])
+}
+
+fn javascript() -> Vec<Part> {
+    let web = |name, run| Part::new(name, run).reads(PRODUCT).reads(&["tests/compat", "core/tests", "web"]);
+    let node = |name, run| web(name, run).after(&["build/examples"]);
+    let wasm = |name, run| web(name, run).after(&["build/wasm-tests"]).reads(&["tests/support"]);
+    let in_browsers = [Tools(BROWSERS), Tools(&[WASM_PACK])];
+    vec![
+        web("npm/sizes", package::check_sizes).after(&["build/package"]),
+        node("npm/types", || package::check_types(root())),
+        node("previous/types", || Suite::of(PREVIOUS)?.types()).needs(&[Commit(PREVIOUS)]),
+        node("npm/node", || known_failures::run(&mut e2e::node_tests(root())?, known_failures::in_tap, &[]))
+            .reads(MANUAL),
+        node("previous/node", || Suite::of(PREVIOUS)?.node()).needs(&[Commit(PREVIOUS)]),
+        wasm("wasm/core", wasm::under_node).needs(&[Tools(&[NODE])]),
+        wasm("wasm/transports", wasm::transports).needs(&in_browsers).after(&["build/native"]),
+        wasm("wasm/bindings", wasm::bindings).needs(&in_browsers).reads(&["README.md"]),
+        wasm("previous/bindings", || Suite::of(PREVIOUS)?.bindings())
+            .needs(&[Tools(BROWSERS), Commit(PREVIOUS)]),
+        npm("npm/workerd", || Npm::Workerd.run(Tier::Default)),
+        npm("previous/workerd", || Suite::of(PREVIOUS)?.workerd()).needs(&[Commit(PREVIOUS)]),
+        browsers("npm/tabs", || Npm::Tabs.run(Tier::Default)),
+        browsers("npm/devices", || Npm::Devices.run(Tier::Default)).needs(NAMESPACES),
+        browsers("npm/mixed", || Npm::Mixed.run(Tier::Default))
+            .after(&["build/other-packages", "build/rust-tabs"]),
+        Part::new("native/consumer", consumer::test)
+            .needs(&[Commit("HEAD")])
+            .after(&["build/consumer"])
+            .reads(PRODUCT)
+            .reads(&["README.md", "tests/compat/consumer"]),
+    ]
+}
+
+fn long() -> Vec<Part> {
+    let python =
+        |name, run| e2e(name, run).needs(NAMESPACES).needs(&[SCRIPTS]).reads(&["integrations"]).reads(MANUAL);
+    let released = |name, run| browsers(name, run).needs(NAMESPACES).after(&["build/rust-tabs"]);
+    let releases = ["build/other-packages", "build/old-releases"];
+    vec![
+        // These have no timeouts, so they can use the time in which the others wait.
+        Part::new("long/native", native::long).after(&["build/native"]).queue(Queue::Packages),
+        Part::new("long/lints", checks::more_lints).needs(&[Wasm, Tools(&[PROTOC])]).queue(Queue::Builds),
+        Part::new("long/semver", semver::check)
+            .needs(&[Wasm, Tools(&[SEMVER_CHECKS]), Commit(PREVIOUS)])
+            .queue(Queue::Builds),
+        python("long/tooz", || integrations::tooz(&binaries::program())),
+        python("long/patroni", || integrations::patroni(&binaries::program())).needs(&[Tools(&[POSTGRES])]),
+        python("long/patroni-etcd", integrations::patroni_on_etcd).needs(&[Tools(&[POSTGRES])]),
+        npm("long/workerd", || Npm::Workerd.run(Tier::Long)),
+        browsers("long/tabs", || Npm::Tabs.run(Tier::Long)),
+        browsers("long/devices", || Npm::Devices.run(Tier::Long))
+            .needs(NAMESPACES)
+            .needs(&[Tools(&[COTURN])]),
+        browsers("long/mixed", || Npm::Mixed.run(Tier::Long))
+            .needs(&[Commit("HEAD")])
+            .after(&releases)
+            .after(&["build/rust-tabs", "build/chat"]),
+        npm("long/webkit", || Npm::WebKit.run(Tier::Long)).needs(&[Tools(WEBKIT)]).after(&releases),
+        released("long/previous-conformance", || Suite::of(PREVIOUS)?.conformance())
+            .needs(&[Commit(PREVIOUS)]),
+        released("long/previous-protocol", || Suite::of(PREVIOUS_PROTOCOL)?.all())
+            .needs(&[Commit(PREVIOUS_PROTOCOL)])
+            .reads(&["tests/e2e/cluster"]),
+        e2e("long/processes", e2e::long_processes).after(&["build/old-releases"]).reads(&["tests/e2e"]),
+        Part::new("long/tls-fallback", native::tls_without_features).reads(PRODUCT),
+        Part::new("long/fuzz", fuzz::test).needs(&[Tools(&[CXX])]).reads(PRODUCT).reads(&["fuzz"]),
+        Part::new("long/dist", || dist::build(&[]))
+            .needs(&[Tools(&[MUSL_GCC, READELF])])
+            .after(&["build/package"]),
+    ]
+}

@@ -1,138 +1,154 @@
-//! `cargo xtask test`: runs the parts of the tests, each to its end, and sums them up.
+//! `cargo xtask test`: runs the parts of the suite, each to its end, and prints a summary.
 //!
-//! Builds for later parts run in the CPU time that earlier parts leave idle.
+//! | module | subject |
+//! |---|---|
+//! | `part`, `list` | what a part is, and all of them |
+//! | [`process`] | running a part, and measuring its CPU time |
+//! | `inputs` | whether a part's files have changed since it passed |
+//! | [`summary`] | the table of results |
+//! | `binaries` | building the native test binaries, and selecting their tests |
+//! | `native`, `e2e`, `wasm`, `released`, `known_failures` | what the parts do |
 
-mod builds;
+mod binaries;
+mod e2e;
+mod inputs;
+mod known_failures;
 mod list;
 mod native;
-mod previous;
-mod slow_tabs;
+mod part;
+pub mod process;
+mod released;
+pub mod summary;
 mod wasm;
 
 use std::sync::OnceLock;
 use std::time::Instant;
 
-pub use builds::Build;
-use builds::Builds;
-use list::{Binaries, PARTS, Part};
+pub use native::quick;
+use part::{Part, Queue};
+use summary::{Outcome, Row, Summary};
 
-use crate::binaries::{self, Binary};
-use crate::needs;
-use crate::run::{both, took};
-use crate::summary::Summary;
+use crate::run::took;
+use crate::tools::needs;
 
 /// What to run.
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
 pub struct Options {
-    /// Parts, or groups of them: native, cluster, network, wasm, browser, and with --long, previous [default: all]
-    parts: Vec<String>,
-    /// Leave out this part or group.
+    /// Parts or groups to run, with the builds that they need [default: all except the group `long`]
+    pub parts: Vec<String>,
+    /// Leave out this part or group. `--except build` uses the builds of an earlier run, even if they are out of date.
     #[arg(long, value_name = "PART")]
-    except: Vec<String>,
-    /// Include the long tier.
+    pub except: Vec<String>,
+    /// Add the group `long`.
     #[arg(long)]
-    long: bool,
-    /// Also run `cargo xtask check`, in the CPU time that the tests leave idle.
+    pub long: bool,
+    /// Skip a part whose files have not changed since it last passed.
     #[arg(long)]
-    check: bool,
-    /// Use the npm package and the other background builds of an earlier run, even if they are out of date.
-    #[arg(long, conflicts_with = "check")]
-    reuse_builds: bool,
+    pub changed: bool,
 }
 
 /// Runs the parts that the options select.
 ///
 /// # Errors
 ///
-/// A name is unknown. Failed tests are in the summary.
+/// The options are invalid. Failed tests are in the summary.
 pub fn test(options: &Options) -> Result<Summary, String> {
-    let mut parts = select(&options.parts, options.long)?;
-    if !options.except.is_empty() {
-        let left_out = select(&options.except, true)?;
-        parts.retain(|part| left_out.iter().all(|other| other.name != part.name));
+    let is_ci = std::env::var("CI").is_ok_and(|ci| ci.eq_ignore_ascii_case("true") || ci == "1");
+    if options.changed && is_ci {
+        return Err("CI runs every part: leave out --changed, or unset CI".into());
     }
-    if options.check {
-        parts.insert(0, &list::SOURCES);
-        parts.push(&list::LINTS);
-    }
-    let xtask = std::env::current_exe().map_err(|error| format!("cannot locate xtask: {error}"))?;
-    let mut summary = Summary::from_env();
-    let ready: OnceLock<Vec<Result<(), String>>> = OnceLock::new();
-    let install = || {
-        let started = Instant::now();
-        let provided = needs::provide(&parts.iter().map(|part| part.needs).collect::<Vec<_>>());
-        took("installing tools", started);
-        provided
-    };
-    let builds = Builds::new(&parts.iter().flat_map(|part| part.builds).copied().collect::<Vec<_>>());
-    let is_needed = |build| {
-        parts.iter().zip(ready.wait()).any(|(part, ready)| ready.is_ok() && part.builds.contains(&build))
-    };
-    // The previous release needs no tools, so it uses the time that their downloads take.
-    let in_background = |build: Build| {
-        let is_due = !options.reuse_builds && (build == Build::Previous || is_needed(build));
-        if is_due { build.run_in_background(&xtask) } else { Ok(()) }
-    };
-    std::thread::scope(|scope| {
-        let build_and_start = || {
-            let binaries = build(&parts);
-            builds.start(scope, &in_background);
-            binaries
-        };
-        let (binaries, ready) = both(build_and_start, || ready.get_or_init(install));
-        for (part, ready) in parts.iter().zip(ready) {
-            summary.run(part.name, ready.clone(), || {
-                builds.wait(part.builds)?;
-                match &binaries {
-                    Ok(binaries) => (part.run)(binaries),
-                    Err(_) if part.binaries == Binaries::None => (part.run)(&[]),
-                    Err(error) => Err(error.clone()),
-                }
+    let (all, started) = (list::all(), Instant::now());
+    let (unchanged, wanted): (Vec<&Part>, Vec<&Part>) =
+        select(&all, options)?.into_iter().partition(|part| options.changed && inputs::has_passed(part));
+    let mut parts = with_builds(&all, &wanted);
+    parts.retain(|part| !options.except.iter().any(|name| part.is_in(name)));
+
+    let digests: Vec<_> = parts.iter().map(|part| inputs::digest(part)).collect();
+    let runner = process::Runner::new()?;
+    let ready = OnceLock::new();
+    let mut rows = std::thread::scope(|scope| {
+        scope.spawn(|| {
+            ready.get_or_init(|| {
+                needs::provide(&parts.iter().map(|part| &part.needs[..]).collect::<Vec<_>>())
             });
-        }
+            took("installing tools", started);
+        });
+        run_queues(&parts, |at, part| {
+            if !part.needs.is_empty()
+                && let Err(missing) = &ready.wait()[at]
+            {
+                return Row::not_run(part.name, Outcome::lacking(missing, is_ci));
+            }
+            println!("\n=== {} starts at {} s", part.name, started.elapsed().as_secs());
+            let row = runner.run(part);
+            // A pass on the builds of an earlier run says nothing about today's files.
+            let is_current =
+                with_builds(&all, &[part]).iter().all(|build| position(&parts, build.name).is_some());
+            let has_passed = is_current && row.outcome == Outcome::Passed;
+            inputs::record(part, digests[at].as_deref().filter(|_| has_passed));
+            row
+        })
     });
-    Ok(summary)
+    rows.extend(unchanged.iter().map(|part| Row::not_run(part.name, Outcome::Unchanged)));
+    Ok(Summary { rows, time: started.elapsed() })
 }
 
 /// The names of all parts, one per line.
 pub fn names() -> String {
-    let line = |part: &Part| format!("  {}{}", part.name, if part.long { " (--long)" } else { "" });
-    let mut lines: Vec<String> = PARTS.iter().map(line).collect();
+    let mut lines: Vec<String> = list::all().iter().map(|part| format!("  {}", part.name)).collect();
     lines.sort();
     lines.join("\n")
 }
 
-/// A part of the long tier also runs without `long` if it is named in full.
-fn select(wanted: &[String], long: bool) -> Result<Vec<&'static Part>, String> {
-    let in_tier = |part: &Part| long || !part.long;
-    let matches = |part: &Part, name: &String| {
-        part.name == name || (in_tier(part) && part.name.split('/').next() == Some(name.as_str()))
-    };
-    if let Some(name) = wanted.iter().find(|name| !PARTS.iter().any(|part| matches(part, name))) {
+fn select<'a>(all: &'a [Part], options: &Options) -> Result<Vec<&'a Part>, String> {
+    let mut given = options.parts.iter().chain(&options.except);
+    if let Some(name) = given.find(|name| !all.iter().any(|part| part.is_in(name))) {
         return Err(format!("there is no part or group {name:?}; the parts are:\n{}", names()));
     }
     let is_wanted = |part: &&Part| {
-        if wanted.is_empty() { in_tier(part) } else { wanted.iter().any(|name| matches(part, name)) }
+        let is_in = |names: &[String]| names.iter().any(|name| part.is_in(name));
+        let is_implied =
+            if part.is_in("long") { options.long } else { options.parts.is_empty() && !part.is_in("build") };
+        (is_implied || is_in(&options.parts)) && !is_in(&options.except)
     };
-    Ok(PARTS.iter().filter(is_wanted).collect())
+    Ok(all.iter().filter(is_wanted).collect())
 }
 
-/// Builds the native test binaries of these parts with one call of Cargo.
-fn build(parts: &[&Part]) -> Result<Vec<Binary>, String> {
-    let mut tests = Vec::new();
-    for part in parts {
-        match part.binaries {
-            Binaries::None => {}
-            // Cargo builds `paxoskv` for the tests of its own package.
-            Binaries::Program => tests.push("program"),
-            Binaries::One(test) => tests.extend([test, "program"]),
-            Binaries::All => return binaries::build_all(),
+/// These parts and all builds that they need, in the order of the list.
+fn with_builds<'a>(all: &'a [Part], wanted: &[&Part]) -> Vec<&'a Part> {
+    let mut names: Vec<&str> = wanted.iter().map(|part| part.name).collect();
+    for part in all.iter().rev() {
+        if names.contains(&part.name) {
+            names.extend(&part.after);
         }
     }
-    tests.sort_unstable();
-    tests.dedup();
-    let flags: Vec<&str> = tests.into_iter().flat_map(|test| ["--test", test]).collect();
-    if flags.is_empty() { Ok(Vec::new()) } else { binaries::build(&flags) }
+    all.iter().filter(|part| names.contains(&part.name)).collect()
+}
+
+fn position(parts: &[&Part], name: &str) -> Option<usize> {
+    parts.iter().position(|part| part.name == name)
+}
+
+/// Calls `run` with each part and its index, once its builds have passed. A failure stops only the parts that depend
+/// on it.
+fn run_queues(parts: &[&Part], run: impl Fn(usize, &Part) -> Row + Sync) -> Vec<Row> {
+    let rows: Vec<OnceLock<Row>> = parts.iter().map(|_| OnceLock::new()).collect();
+    let work = |queue| {
+        for (at, part) in parts.iter().enumerate().filter(|(_, part)| part.queue == queue) {
+            let mut builds = part.after.iter().filter_map(|name| Some(rows[position(parts, name)?].wait()));
+            let row = match builds.find(|build| build.outcome != Outcome::Passed) {
+                Some(build) => Row::not_run(part.name, Outcome::Skipped(format!("needs {}", build.name))),
+                None => run(at, part),
+            };
+            println!("=== {}", rows[at].get_or_init(|| row));
+        }
+    };
+    std::thread::scope(|scope| {
+        for queue in [Queue::Tests, Queue::Packages, Queue::Builds] {
+            scope.spawn(move || work(queue));
+        }
+    });
+    rows.into_iter().filter_map(OnceLock::into_inner).collect()
 }
 
 #[cfg(test)]
@@ -140,28 +156,53 @@ mod tests {
     use super::*;
 
     fn selected(names: &[&str], long: bool) -> Result<Vec<&'static str>, String> {
-        let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
-        Ok(select(&names, long)?.iter().map(|part| part.name).collect())
+        let (all, parts) = (list::all(), names.iter().map(|name| (*name).to_owned()).collect());
+        let wanted = select(&all, &Options { parts, long, ..Options::default() })?;
+        Ok(with_builds(&all, &wanted).iter().map(|part| part.name).collect())
     }
 
     #[test]
-    fn the_groups_are_all_parts() {
-        let groups = ["native", "cluster", "network", "wasm", "browser"];
-        assert_eq!(selected(&groups, false), selected(&[], false));
-        assert_eq!(selected(&[&groups[..], &["previous"]].concat(), true), selected(&[], true));
-        assert_eq!(selected(&[], true).unwrap().len(), PARTS.len());
+    fn the_long_tier_runs_only_on_request() {
+        let has_webkit = |names, long| selected(names, long).unwrap().contains(&"long/webkit");
+        assert!(!has_webkit(&[], false) && !has_webkit(&["npm"], false));
+        assert!(has_webkit(&["long"], false) && has_webkit(&["long/webkit"], false));
+        assert_eq!(selected(&[], true).unwrap().len(), list::all().len());
     }
 
     #[test]
-    fn a_long_part_runs_only_on_request() {
-        let has_webkit = |names, long| selected(names, long).unwrap().contains(&"browser/webkit");
-        assert!(!has_webkit(&[], false) && !has_webkit(&["browser"], false));
-        assert!(has_webkit(&["browser"], true) && has_webkit(&["browser/webkit"], false));
+    fn a_part_brings_its_builds() {
+        assert_eq!(selected(&["npm/node"], false).unwrap(), ["build/package", "build/examples", "npm/node"]);
     }
 
     #[test]
     fn an_unknown_name_lists_the_parts() {
         let error = selected(&["native", "clust"], false).unwrap_err();
         assert!(error.contains("\"clust\"") && error.contains("cluster/upgrade"), "{error}");
+    }
+
+    /// Otherwise a queue could wait for ever.
+    #[test]
+    fn builds_precede_their_users() {
+        let mut earlier = Vec::new();
+        for part in list::all() {
+            assert!(!earlier.contains(&part.name), "{} is listed twice", part.name);
+            assert!(part.after.iter().all(|build| earlier.contains(build)), "{}", part.name);
+            earlier.push(part.name);
+        }
+    }
+
+    #[test]
+    fn a_failed_build_stops_only_its_users() {
+        let parts = [
+            Part::new("build/a", || Err("it broke".into())).queue(Queue::Builds),
+            Part::new("test/a", || Ok(())).after(&["build/a"]),
+            Part::new("test/b", || Ok(())),
+        ];
+        let rows = run_queues(&parts.each_ref(), |_, part| {
+            Row::not_run(part.name, (part.run)().map_or_else(Outcome::Failed, |()| Outcome::Passed))
+        });
+        let outcomes: Vec<Outcome> = rows.into_iter().map(|row| row.outcome).collect();
+        let skipped = Outcome::Skipped("needs build/a".into());
+        assert_eq!(outcomes, [Outcome::Failed("it broke".into()), skipped, Outcome::Passed]);
     }
 }

@@ -4,10 +4,10 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::binaries::{self, Binary, Kind};
+use super::binaries;
 use crate::files::read;
-use crate::run::{cargo_command, command, root, run, run_all, shown};
-use crate::setup::WASM;
+use crate::run::{all_errors, cargo_command, command, root, run, run_all, shown};
+use crate::tools::setup::WASM;
 use crate::tools::{self, CHROMEDRIVER, GECKODRIVER, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER};
 
 /// Every command names the same packages, so that their dependencies are compiled once.
@@ -41,12 +41,12 @@ pub(super) fn build() -> Result<(), String> {
     })
 }
 
-pub(super) fn under_node(_: &[Binary]) -> Result<(), String> {
+pub(super) fn under_node() -> Result<(), String> {
     run(&mut cargo_test(&[CORE])?)
 }
 
 /// Runs the README's command.
-pub(super) fn bindings(_: &[Binary]) -> Result<(), String> {
+pub(super) fn bindings() -> Result<(), String> {
     let readme = read(&root().join("README.md"))?;
     let shown = readme.lines().find_map(|line| line.strip_prefix("wasm-pack test --headless --chrome "));
     let mut words = shown.unwrap_or_default().split_whitespace().take_while(|word| *word != "#");
@@ -66,11 +66,13 @@ pub(super) fn bindings_serving(directory: &Path, test: &str) -> Result<Command, 
     Ok(command)
 }
 
+pub(super) fn transports() -> Result<(), String> {
+    all_errors([sockets(), webrtc()])
+}
+
 /// The WebRTC transport, with the relay that its tests expect.
-pub(super) fn webrtc(binaries: &[Binary]) -> Result<(), String> {
-    let binaries =
-        if binaries::program(binaries).is_ok() { binaries.to_vec() } else { binaries::build_program()? };
-    let mut relay = command(binaries::program(&binaries)?);
+fn webrtc() -> Result<(), String> {
+    let mut relay = command(binaries::program());
     relay.args(["relay", "--listen", "127.0.0.1:24713", "--max-peers", "4"]);
     with_server(relay, 1, || {
         wasm_pack_test("transport-webrtc", &["--test", "browser", "--", "--include-ignored"])
@@ -107,12 +109,9 @@ fn in_browsers(tests: &[&str], arguments: &[&str]) -> Result<(), String> {
 }
 
 /// The browser's WebSockets, with native listeners at the other end.
-pub(super) fn sockets(binaries: &[Binary]) -> Result<(), String> {
-    let is_echo = |binary: &Binary| binary.kind == Kind::Example && binary.name == "echo";
-    let binaries =
-        if binaries.iter().any(is_echo) { binaries.to_vec() } else { binaries::build_example("echo")? };
-    let echo = binaries.into_iter().find(is_echo).ok_or("Cargo did not build the example echo")?;
-    with_server(echo.command(), 2, || in_browsers(&[SOCKETS], &["--", "--include-ignored"]))
+fn sockets() -> Result<(), String> {
+    let echo = binaries::find("transport-ws", "echo")?;
+    with_server(command(echo.path), 2, || in_browsers(&[SOCKETS], &["--", "--include-ignored"]))
 }
 
 /// Runs `test` while a server runs. The server prints `ready` lines once it listens.

@@ -6,8 +6,8 @@ pub mod windows;
 
 use crate::checks::PUBLIC;
 use crate::run::{cargo, cargo_command, command, run};
-use crate::setup::{self, WASM};
 use crate::tools::CARGO_HACK;
+use crate::tools::setup::{self, WASM};
 
 /// macOS, for which there is no C compiler here.
 const MACOS: &str = "aarch64-apple-darwin";

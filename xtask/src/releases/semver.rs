@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value as Json, json};
 
-use crate::before::{self, PREVIOUS};
 use crate::checks::PUBLIC;
 use crate::files::{failed, read, write};
+use crate::history::{self, PREVIOUS};
 use crate::run::{cargo_command, command, root, run, run_all, target};
-use crate::setup::WASM;
 use crate::tools::SEMVER_CHECKS;
+use crate::tools::setup::WASM;
 
 /// The crates whose API is compared for one target.
 struct Platform {
@@ -47,12 +47,12 @@ const FOR_TESTS: &str = "core/src/rules/";
 
 /// Fails if a change would need a new major version.
 pub(crate) fn check() -> Result<(), String> {
-    let (baseline, current) = (before::folder().join(PREVIOUS).join("api"), target().join("api"));
+    let (baseline, current) = (history::folder().join(PREVIOUS).join("api"), target().join("api"));
     let mut comparisons = Vec::new();
     for platform in &PLATFORMS {
         if !platform.crates.iter().all(|name| platform.file(&baseline, name).exists()) {
-            let source = before::check_out(PREVIOUS)?;
-            before::remove_cargo_configuration(&source);
+            let source = history::check_out(PREVIOUS)?;
+            history::remove_cargo_configuration(&source);
             platform.document(&source, &baseline)?;
         }
         platform.document(root(), &current)?;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::run::{cargo_command, command, run, target};
-use crate::setup;
+use crate::tools::setup;
 use crate::tools::{MINGW, WINE};
 
 /// Windows, with the C compiler that Debian has for it.

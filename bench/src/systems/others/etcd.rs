@@ -20,7 +20,7 @@ use crate::systems::Name;
 
 /// Starts three members with default options.
 fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
-    let program = xtask::etcd::install().map_err(anyhow::Error::msg)?;
+    let program = xtask::tools::etcd::install().map_err(anyhow::Error::msg)?;
     let folder = site.folder(&layout.directory)?;
     let url = |port: &u16| format!("http://127.0.0.1:{port}");
     let (clients, peers) = (free_ports(3)?, &layout.peer_ports);

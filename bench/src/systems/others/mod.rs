@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use xtask::setup;
+use xtask::tools::setup;
 use xtask::tools::{REDIS, Tool};
 
 use super::system::OneThread;

@@ -3,7 +3,7 @@
 use paxoskv_core::storage::StorageError;
 
 use super::faulty::Faulty;
-use super::{Records, after, batch, content, is_long_tier, store};
+use super::{Records, after, batch, content, store};
 
 /// Returns a store with a snapshot and segments from several openings, and its records.
 fn filled() -> (Faulty, Records) {
@@ -43,31 +43,34 @@ fn is_refused(disk: &Faulty, expected: &Records, what: &str) -> bool {
 }
 
 #[test]
-#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
-fn a_changed_byte_anywhere_is_an_error_or_does_not_matter() {
+#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
+fn a_flipped_bit_is_an_error_or_harmless() {
+    change_each_byte(|byte, at| byte ^ (1 << (at % 8)));
+}
+
+#[test]
+#[ignore = "long"]
+fn a_replaced_byte_is_an_error_or_harmless() {
+    change_each_byte(|byte, _| !byte);
+    change_each_byte(|byte, _| if byte == 0 { 0xA5 } else { 0 });
+}
+
+fn change_each_byte(change: fn(u8, usize) -> u8) {
     let (disk, expected) = filled();
     let (mut refused, mut tried) = (0, 0);
     for name in disk.list() {
         for at in 0..disk.bytes(&name).len() {
-            let changes: [fn(u8, usize) -> u8; 3] = [
-                |byte, at| byte ^ (1 << (at % 8)),
-                |byte, _| !byte,
-                |byte, _| if byte == 0 { 0xA5 } else { 0 },
-            ];
-            for change in &changes[..if is_long_tier() { 3 } else { 1 }] {
-                let copy = disk.copy();
-                copy.change(&name, |bytes| bytes[at] = change(bytes[at], at));
-                refused +=
-                    usize::from(is_refused(&copy, &expected, &format!("a change of byte {at} of {name}")));
-                tried += 1;
-            }
+            let copy = disk.copy();
+            copy.change(&name, |bytes| bytes[at] = change(bytes[at], at));
+            refused += usize::from(is_refused(&copy, &expected, &format!("a change of byte {at} of {name}")));
+            tried += 1;
         }
     }
     assert!(refused > tried / 4, "{refused} of {tried}");
 }
 
 #[test]
-#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
+#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
 fn a_file_that_is_cut_or_grows_is_an_error() {
     let (disk, expected) = filled();
     for name in disk.list() {

@@ -50,11 +50,6 @@ fn realistic() -> Plan {
     }
 }
 
-/// Whether this is the long tier, which tries more cases.
-fn is_long_tier() -> bool {
-    std::env::var_os("PAXOSKV_TEST_LONG").is_some()
-}
-
 fn store(disk: &Faulty) -> Store {
     store_with(disk, SMALL)
 }

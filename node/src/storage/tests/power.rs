@@ -6,7 +6,7 @@ use paxoskv_core::storage::{Batch, StorageError};
 
 use super::super::log::Plan;
 use super::faulty::{Fault, Faulty};
-use super::{Records, SMALL, after, batch, is_long_tier, realistic, records, store, store_with};
+use super::{Records, SMALL, after, batch, realistic, records, store, store_with};
 
 /// Random puts and removes of a few keys, some of them long.
 fn random_batch(random: &mut Rng, opening: Opening) -> Batch {
@@ -65,34 +65,41 @@ fn runs(seed: u64, plan: Plan, faults: &[Fault]) -> usize {
     acknowledged
 }
 
-/// Runs `seeds` seeds, which must acknowledge more than `batches`. Outside the long tier, both are a fifth.
+/// Runs `seeds` seeds, which must acknowledge more than `batches`.
 fn many_runs(seeds: u64, faults: &[Fault], batches: usize) {
-    let (seeds, batches) = if is_long_tier() { (seeds, batches) } else { (seeds / 5, batches / 5) };
     let acknowledged: usize = (0..seeds).map(|seed| runs(seed, SMALL, faults)).sum();
     assert!(acknowledged > batches, "{acknowledged}");
 }
 
 #[test]
-#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
-fn what_was_acknowledged_survives_a_power_cut_at_any_step() {
-    many_runs(2000, &[Fault::PowerCut], 10_000);
+#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
+fn acknowledged_batches_survive_a_power_cut_at_any_step() {
+    many_runs(400, &[Fault::PowerCut], 2000);
 }
 
 #[test]
-#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
-fn what_was_acknowledged_survives_a_full_disk_at_any_step() {
-    many_runs(500, &[Fault::Full], 3000);
+#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
+fn acknowledged_batches_survive_a_full_disk_at_any_step() {
+    many_runs(100, &[Fault::Full], 600);
 }
 
 #[test]
-#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
-fn what_was_acknowledged_survives_all_faults_in_any_order() {
+#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
+fn acknowledged_batches_survive_all_faults_in_any_order() {
     let faults = [Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails];
-    many_runs(3000, &faults, 10_000);
+    many_runs(600, &faults, 2000);
 }
 
 #[test]
-#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
+#[ignore = "long"]
+fn acknowledged_batches_survive_more_seeds() {
+    many_runs(2000, &[Fault::PowerCut], 10_000);
+    many_runs(500, &[Fault::Full], 3000);
+    many_runs(3000, &[Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails], 10_000);
+}
+
+#[test]
+#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
 fn acknowledged_batches_survive_all_faults_in_segments_of_several_blocks() {
     let faults = [Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails];
     let acknowledged: usize = (0..200).map(|seed| runs(seed, realistic(), &faults)).sum();

@@ -1,6 +1,14 @@
 //! A key that is bound to a node's session is vacant once the node has left or crashed, and not before.
 
+use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::processes::{Cluster, Process, Shell, Signal, until};
+
+also_over_libp2p!(
+    a_killed_owner_is_succeeded: long,
+    an_owner_that_leaves_is_succeeded_at_once: long,
+    an_owner_that_stood_still_finds_its_session_over: long,
+    an_owner_outlives_every_seat: long,
+);
 
 /// Times that are short enough to wait for.
 const SOON: &[&str] = &["--peer-timeout", "1s", "--session-grace", "1s"];

@@ -1,7 +1,10 @@
 //! A node that is asked to stop says goodbye: the others know at once, rather than after the peer timeout, and nothing
 //! is lost.
 
+use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::processes::{Cluster, Signal};
+
+also_over_libp2p!(a_node_that_is_stopped_leaves, what_was_acknowledged_just_before_is_not_lost,);
 
 #[test]
 fn a_node_that_is_stopped_leaves() {

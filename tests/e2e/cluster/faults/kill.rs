@@ -4,9 +4,14 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::history::{self, judge};
 use paxoskv_harness::processes::{Cluster, Process, Signal, until};
 use serde_json::Value as Json;
+
+also_over_libp2p!(
+    nothing_is_lost_and_histories_are_linearizable: long,
+);
 
 /// How often each seat is killed.
 const ROUNDS: usize = 2;

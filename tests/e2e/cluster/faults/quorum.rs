@@ -1,6 +1,12 @@
 //! Two of three seats down: puts wait, and say so in time if they are given any; one seat back, and all goes on.
 
+use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::processes::Cluster;
+
+also_over_libp2p!(
+    puts_wait_for_a_quorum_and_nothing_is_lost: long,
+    a_cluster_that_was_killed_whole_comes_back_whole: long,
+);
 
 #[test]
 fn puts_wait_for_a_quorum_and_nothing_is_lost() {

@@ -3,8 +3,20 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::http::ask;
 use paxoskv_harness::processes::{Cluster, Printed, Process, Signal, run, write_secret};
+
+also_over_libp2p!(
+    a_second_process_for_a_taken_seat,
+    an_equal_copy_of_a_seats_folder,
+    an_older_copy_of_a_seats_folder,
+    another_name_or_size,
+    a_wrong_secret_or_none,
+    an_unauthenticated_peer_that_is_turned_away_does_not_stop_a_lone_node,
+    another_cluster_on_the_usual_ports_does_not_stop_a_node_that_has_its_own_addresses,
+    a_cluster_gets_a_new_secret_while_it_is_used,
+);
 
 fn secret(cluster: &Cluster, text: &str) -> PathBuf {
     let file = cluster.folder().join(text);

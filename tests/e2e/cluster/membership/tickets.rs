@@ -4,9 +4,22 @@ use std::net::TcpStream;
 
 use paxoskv_core::wire::{Claim, Message, read_frame, write_frame};
 use paxoskv_core::{NodeId, Opening, Seat, StoreId};
+use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::processes::{Cluster, Process, free_port, run, write_secret};
 use paxoskv_links::ticket::Ticket;
 use paxoskv_support::messages::greeting;
+
+also_over_libp2p!(
+    a_node_comes_in_by_a_ticket_and_back_into_its_seat,
+    commands_need_nothing_but_a_ticket,
+    a_ticket_wins_over_a_file_that_says_where_another_cluster_is,
+    what_is_no_ticket_is_a_usage_error,
+    machines_that_nobody_configured_become_a_cluster,
+    a_node_that_may_be_alone_gets_company,
+    nodes_that_come_at_the_same_moment_get_a_seat_each,
+    nodes_that_come_begin_no_second_cluster_with_one_whose_store_was_taken_out,
+    a_node_that_has_voted_on_the_bootstrap_keeps_its_store_though_another_one_is_in_its_seat,
+);
 
 /// Seats 1 and 2 of a cluster with a secret, and the secret's file.
 fn two_of_three() -> (Cluster, [Process; 2], String) {

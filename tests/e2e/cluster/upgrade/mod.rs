@@ -1,4 +1,5 @@
 //! Upgrades from the previous release.
 
 mod seats;
+mod skipping;
 mod ttl;

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use paxoskv_harness::history::judge;
-use paxoskv_harness::processes::{Cluster, Holder, Signal, program, program_before, run, until};
+use paxoskv_harness::processes::{Cluster, Holder, Signal, program, run, until};
+use xtask::history::{self, PREVIOUS_PROTOCOL};
 
 use crate::faults::kill::{length, load};
 
@@ -22,7 +23,7 @@ pub(crate) fn of_before(before: &Path) -> Cluster {
 
 #[test]
 fn seats_are_upgraded_one_by_one_and_one_goes_back() {
-    let before = program_before();
+    let before = history::program(PREVIOUS_PROTOCOL);
     let mut cluster = of_before(&before);
     let file = cluster.folder().join("history");
     let load = load(&cluster, &file, "--keys 5 --gets 40 --erases 10 --clients 8");
@@ -62,13 +63,13 @@ fn the_previous_release_opens_a_restored_store() {
     (1..=3).for_each(|seat| cluster.kill(seat));
     std::fs::remove_dir_all(cluster.data(1)).unwrap();
     run(&["restore", &file, "--data", &cluster.data(1).display().to_string()]).done();
-    cluster.start_program(1, &program_before()).seats(true, 1);
+    cluster.start_program(1, &history::program(PREVIOUS_PROTOCOL)).seats(true, 1);
     assert_eq!(cluster.json(1, &["get", "kept"])["value"], 1);
 }
 
 #[test]
 fn a_store_that_is_taken_out_ends_its_node_whatever_the_others_speak() {
-    let before = program_before();
+    let before = history::program(PREVIOUS_PROTOCOL);
     for (seats, others) in [(program(), before.as_path()), (&before, program())] {
         let mut cluster = of_before(others);
         cluster.stop(3, Signal::SIGTERM);

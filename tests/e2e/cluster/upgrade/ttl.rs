@@ -1,6 +1,7 @@
 //! Mutable keys and TTL locks in clusters that the previous release has bootstrapped.
 
-use paxoskv_harness::processes::{Cluster, Signal, program, program_before};
+use paxoskv_harness::processes::{Cluster, Signal, program};
+use xtask::history::{self, PREVIOUS_PROTOCOL};
 
 use crate::cli::swaps::cli;
 use crate::http::sessions::{at, session_of};
@@ -8,7 +9,7 @@ use crate::upgrade::seats::of_before;
 
 #[test]
 fn revisions_and_ttl_locks_survive_an_upgrade_and_a_downgrade() {
-    let before = program_before();
+    let before = history::program(PREVIOUS_PROTOCOL);
     let mut cluster = of_before(&before);
     cli(&cluster, 1, "set k 0").done();
     let session = session_of(&at(&cluster, 1, "POST /v1/locks/kept?ttl=10m"));
@@ -35,7 +36,7 @@ fn revisions_and_ttl_locks_survive_an_upgrade_and_a_downgrade() {
 
 #[test]
 fn shared_locks_stay_held_through_an_upgrade_and_a_downgrade() {
-    let before = program_before();
+    let before = history::program(PREVIOUS_PROTOCOL);
     let mut cluster = of_before(&before);
     let mut tokens = Vec::new();
     let mut take = |cluster: &Cluster, seat, options: &str| {

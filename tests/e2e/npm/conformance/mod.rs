@@ -18,7 +18,7 @@ use serde_json::{Value as Json, json};
 /// Longer than a run, so that a slow machine costs no client its sessions.
 const GRACE_MS: u64 = 600_000;
 
-in_both_browsers!(tabs, rust_tabs, ws, lite, http_client);
+in_both_browsers!(tabs, rust_tabs: long_in_firefox, ws, lite, http_client);
 
 #[test]
 fn rust_api() {
@@ -84,7 +84,7 @@ fn run(surface: &str, browser: Option<Kind>) {
         "origin": browser.as_ref().map(|_| origin),
     });
     let mut interpreter = crate::support::bounded::bounded(&Command::new("node"))
-        .args([xtask::before::script("tests/conformance/run.mjs"), setup.to_string()])
+        .args([xtask::history::script("tests/conformance/run.mjs"), setup.to_string()])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()

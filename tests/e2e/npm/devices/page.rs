@@ -84,6 +84,7 @@ fn invite(tab: &Tab, page: &str) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority() {
     let mut lab = Lab::new();
     let _relay = lab.relay(&[]);
@@ -145,6 +146,7 @@ fn an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_device_that_has_slept_is_listed_again() {
     let mut lab = Lab::new();
     let _relay = lab.relay(&[]);
@@ -178,6 +180,7 @@ fn a_second_tab_is_not_a_device() {
 }
 
 #[test]
+#[ignore = "long"]
 fn explains_bad_links_and_missing_servers() {
     let mut lab = Lab::new();
     let device = lab.device(Kind::Chromium);

@@ -1,7 +1,6 @@
 //! The libp2p tutorial: its commands with its program, and its script in a tab.
 
 use std::io::Write;
-use std::path::PathBuf;
 use std::process::{ChildStdin, Command};
 
 use paxoskv_browsers::{Browser, Kind, Site};
@@ -25,9 +24,10 @@ impl Reader {
     }
 
     fn start(&self, command: &str) -> (ChildStdin, Process) {
-        let chat = std::env::var_os("PAXOSKV_TEST_CHAT").expect("run `cargo xtask test browser/chat`");
+        let chat = xtask::consumer::chat();
+        assert!(chat.exists(), "run `cargo xtask test build/chat`");
         let mut by = vec!["env".to_owned(), format!("--chdir={}", self.folder.path().display())];
-        by.extend(instead(&PathBuf::from(chat)));
+        by.extend(instead(&chat));
         let command = self.with_ports(command.strip_prefix("cargo run -- ").unwrap());
         Process::interactive_by(&by, &command.split(' ').collect::<Vec<_>>())
     }
@@ -45,6 +45,7 @@ impl Reader {
 }
 
 #[test]
+#[ignore = "long"]
 fn nicknames_are_unique_until_their_owner_disconnects() {
     let reader = Reader { folder: TempDir::new().unwrap(), ports: [(); 4].map(|()| free_port()) };
     let block = TUTORIAL.split("```sh\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();

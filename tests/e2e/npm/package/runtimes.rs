@@ -94,7 +94,7 @@ fn a_member_keeps_its_lock_through_rolling_restarts() {
     let seats = [1, 2, 3].map(|seat| cluster.arguments(seat));
     let (name, at) = (cluster.name().to_owned(), cluster.address(1));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/npm/package/holder.mjs");
-    rolling::roll(&mut cluster, seats, |grace| {
+    rolling::roll(&mut cluster, seats, rolling::SHORT, |grace| {
         let arguments = ["--experimental-websocket", script, &name, &at, &grace.to_string()];
         let holder = Shell::start_by(&instead(Path::new("node")), &arguments);
         assert_eq!(holder.prints(0), "held");
@@ -145,30 +145,6 @@ fn a_folder_has_one_process_and_damage_is_refused() {
     std::fs::write(log(&data), written).unwrap();
     let refused = bounded(&seat(RUNTIMES[0], &cluster, &data)).output().unwrap();
     assert!(String::from_utf8_lossy(&refused.stderr).contains("store is damaged"), "{refused:?}");
-}
-
-/// Every `*.test.mjs` at or below `path`, except those that `workerd.rs` runs.
-fn node_tests(path: PathBuf) -> Vec<PathBuf> {
-    if path.to_string_lossy().ends_with(".test.mjs") {
-        vec![path]
-    } else if path.is_dir() && !path.ends_with("workerd") {
-        std::fs::read_dir(path).unwrap().flat_map(|entry| node_tests(entry.unwrap().path())).collect()
-    } else {
-        Vec::new()
-    }
-}
-
-#[test]
-fn node_tests_pass() {
-    let files = node_tests(xtask::before::script("web/tests").into());
-    assert!(!files.is_empty());
-    // Node names a file whose process does not exit in time, but still waits for the children of that process.
-    let output = bounded(&Command::new("node"))
-        .args(["--test", "--test-timeout=600000"])
-        .args(files)
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
 }
 
 #[test]

@@ -9,7 +9,7 @@ use crate::releases::frozen::root;
 use crate::support::bounded::bounded;
 
 fn run(subject: &str) {
-    let script = xtask::before::script(&format!("web/tests/workerd/{subject}.test.mjs"));
+    let script = xtask::history::script(&format!("web/tests/workerd/{subject}.test.mjs"));
     let output =
         bounded(Command::new("node").arg(script)).env("PAXOSKV_TEST_PROGRAM", program()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
@@ -36,13 +36,13 @@ fn platform() {
 }
 
 #[test]
-#[ignore = "takes long, and `examples` restores a backup too"]
+#[ignore = "long: `examples` restores a backup too"]
 fn backup() {
     run("backup");
 }
 
 #[test]
-#[ignore = "waits for up to 120 s"]
+#[ignore = "long: waits for up to 120 s"]
 fn timers() {
     run("timers");
 }
@@ -58,7 +58,7 @@ fn released() {
 }
 
 #[test]
-#[ignore = "waits for 160 s"]
+#[ignore = "long: waits for 160 s"]
 fn eviction() {
     run("eviction");
 }

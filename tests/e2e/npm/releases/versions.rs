@@ -7,14 +7,14 @@ use crate::support::entries::expect;
 use crate::tabs::rooms::relay;
 
 in_all_browsers!(
-    a_lite_tab_without_swaps_blocks_new_mutable_keys,
-    a_release_that_speaks_no_version_of_today_takes_over,
-    tabs_without_the_queue_make_way_for_it,
-    tabs_without_swaps_make_way,
-    a_busy_holder_without_the_queue_is_waited_for,
-    tabs_of_two_releases_are_one_cluster_in_memory,
-    tabs_of_two_releases_share_stores_and_the_lock_queue,
-    tabs_of_two_releases_share_mutable_keys,
+    a_lite_tab_without_swaps_blocks_new_mutable_keys: long,
+    a_release_that_speaks_no_version_of_today_takes_over: long_in_firefox,
+    tabs_without_the_queue_make_way_for_it: long,
+    tabs_without_swaps_make_way: long,
+    a_busy_holder_without_the_queue_is_waited_for: long,
+    tabs_of_two_releases_are_one_cluster_in_memory: long_in_firefox,
+    tabs_of_two_releases_share_stores_and_the_lock_queue: long_in_firefox,
+    tabs_of_two_releases_share_mutable_keys: long_in_firefox,
 );
 
 /// Takes the lock `door` until `end` is called or it is lost.
@@ -180,6 +180,7 @@ fn a_lite_tab_without_swaps_blocks_new_mutable_keys(kind: Kind) {
 
 /// Each origin is a device.
 #[test]
+#[ignore = "long"]
 fn seats_move_between_devices_of_two_releases() {
     let older = "previous-rooms";
     let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&[]));

@@ -51,6 +51,7 @@ fn leave(tab: Tab) {
 }
 
 #[test]
+#[ignore = "long"]
 fn three_of_five_go_on_without_the_first_two() {
     for depart in [leave, Tab::close] {
         in_room("", "", |[a, b, c, d, e]| {
@@ -66,6 +67,7 @@ fn three_of_five_go_on_without_the_first_two() {
 }
 
 #[test]
+#[ignore = "long"]
 fn four_of_six_go_on_after_two_tabs_close_two_seconds_apart() {
     in_room_of(&[Browser::start(Kind::Chromium)], "", "", |[a, b, c, d, e, f]| {
         a.close();
@@ -76,6 +78,7 @@ fn four_of_six_go_on_after_two_tabs_close_two_seconds_apart() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_creator_can_close_once_a_guest_is_back_from_a_slow_reload() {
     in_room("shrink: true", "", |[creator, other, guest]| {
         creator.up(3);
@@ -90,6 +93,7 @@ fn the_creator_can_close_once_a_guest_is_back_from_a_slow_reload() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_last_device_does_not_wait_for_a_tab_that_cannot_vote() {
     in_room("shrink: true", "vote: false", |[host, _spectator]| {
         let script = "const { prototype } = (await import('/pkg/webrtc/glue.js')).Seating;
@@ -108,6 +112,7 @@ fn the_last_device_does_not_wait_for_a_tab_that_cannot_vote() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_host_goes_on_after_two_visitors() {
     for (creator, guests, depart) in [("", "vote: false", Tab::close as fn(Tab)), ("shrink: true", "", leave)]
     {
@@ -120,6 +125,7 @@ fn the_host_goes_on_after_two_visitors() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_guest_goes_on_without_the_creator() {
     in_room("shrink: true", "", |[creator, guest]| {
         leave(creator);
@@ -134,6 +140,7 @@ fn the_guest_goes_on_without_the_creator() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_device_can_leave_as_soon_as_the_room_has_shrunk_to_it() {
     for depart in [leave, Tab::close] {
         in_room("shrink: true", "", |[a, b, c]| {
@@ -147,6 +154,7 @@ fn a_device_can_leave_as_soon_as_the_room_has_shrunk_to_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_only_seat_moves_after_an_awkward_leave() {
     for script in [
         "for (const end = Date.now() + 8000; Date.now() < end; ); await cluster.leave()",
@@ -178,6 +186,7 @@ fn the_seat_moves_if_a_second_tab_leaves_just_before_its_turn() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_tab_without_a_goodbye_is_noticed_before_any_timeout() {
     in_room("", "peerTimeout: 60_000", |[a, b, c]| {
         b.up(3);

@@ -2,8 +2,20 @@
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 
+use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::processes::{Cluster, Signal, run, until};
 use serde_json::json;
+
+also_over_libp2p!(
+    what_was_put_at_one_seat_is_read_at_all,
+    a_key_keeps_its_first_value,
+    of_puts_at_the_same_time_one_wins,
+    a_key_without_a_value_is_status_3,
+    an_erased_key_can_be_put_anew_in_the_next_generation,
+    keys_are_listed_in_their_bucket,
+    the_status_names_every_seat,
+    commands_do_not_wait_for_a_frozen_first_address,
+);
 
 #[test]
 fn what_was_put_at_one_seat_is_read_at_all() {

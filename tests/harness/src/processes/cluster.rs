@@ -1,5 +1,6 @@
 //! A cluster of real processes.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::ops::Range;
@@ -33,7 +34,7 @@ pub fn free_port() -> u16 {
     }
 }
 
-/// How the seats of clusters are linked; `PAXOSKV_TEST_OVER` says it.
+/// How the seats of clusters are linked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Over {
     /// By WebSocket.
@@ -45,15 +46,39 @@ pub enum Over {
     Mix,
 }
 
-impl Over {
-    /// What all clusters of this process use.
-    pub fn now() -> Self {
-        match std::env::var("PAXOSKV_TEST_OVER").as_deref() {
-            Err(_) | Ok("ws") => Self::Ws,
-            Ok("libp2p") => Self::Libp2p,
-            Ok("mix") => Self::Mix,
-            Ok(other) => panic!("PAXOSKV_TEST_OVER is {other:?}, expected ws, libp2p or mix"),
+thread_local! {
+    static OVER: Cell<Over> = const { Cell::new(Over::Ws) };
+}
+
+/// Repeats tests over libp2p, and over a mix of transports. `name: long` puts the repetitions in the long tier.
+#[macro_export]
+macro_rules! also_over_libp2p {
+    ($($test:ident $(: $tier:ident)?),+ $(,)?) => {
+        mod over_libp2p {
+            $($crate::also_over_libp2p!(@ Libp2p $test $($tier)?);)+
         }
+        mod over_mix {
+            $($crate::also_over_libp2p!(@ Mix $test $($tier)?);)+
+        }
+    };
+    (@ $over:ident $test:ident long) => {
+        $crate::also_over_libp2p!(@ $over $test #[ignore = "long"]);
+    };
+    (@ $over:ident $test:ident $(#[$ignore:meta])?) => {
+        #[test]
+        $(#[$ignore])?
+        fn $test() {
+            $crate::processes::Over::$over.run(super::$test);
+        }
+    };
+}
+
+impl Over {
+    /// Runs a test whose clusters link this way.
+    pub fn run(self, test: fn()) {
+        let outer = OVER.replace(self);
+        test();
+        OVER.set(outer);
     }
 
     fn transports(self, seat: u8) -> &'static [&'static str] {
@@ -68,6 +93,7 @@ impl Over {
 /// Three seats on this machine that know where the others are, with a name that no other cluster has. It may grow to five.
 pub struct Cluster {
     name: String,
+    over: Over,
     ports: Vec<u16>,
     libp2p_ports: Vec<u16>,
     folder: TempDir,
@@ -89,7 +115,15 @@ impl Cluster {
         let options = options.iter().map(ToString::to_string).collect();
         let ports = || (0..5).map(|_| free_port()).collect();
         let (ports, libp2p_ports) = (ports(), ports());
-        Self { name, ports, libp2p_ports, folder: TempDir::new().unwrap(), options, nodes: BTreeMap::new() }
+        Self {
+            name,
+            over: OVER.get(),
+            ports,
+            libp2p_ports,
+            folder: TempDir::new().unwrap(),
+            options,
+            nodes: BTreeMap::new(),
+        }
     }
 
     /// All seats, when each of them has seen all of them.
@@ -158,7 +192,7 @@ impl Cluster {
 
     /// Where a node that links as `seat` does finds these seats.
     pub fn joins(&self, seat: u8, others: impl IntoIterator<Item = u8>) -> String {
-        let over = Over::now();
+        let over = self.over;
         let ways = others.into_iter().flat_map(|other| {
             over.transports(seat).iter().filter_map(move |by| match *by {
                 "ws" => Some(self.address(other)),
@@ -177,7 +211,7 @@ impl Cluster {
             ("--data", self.data(seat).display().to_string()),
         ]);
         map.insert("--join", self.joins(seat, (1..=3).filter(|other| *other != seat)));
-        let by = Over::now().transports(seat);
+        let by = self.over.transports(seat);
         map.insert("--transport", by.join(","));
         if by.contains(&"libp2p") {
             map.insert("--libp2p-listen", self.multiaddr(seat));

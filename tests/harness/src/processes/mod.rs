@@ -62,28 +62,6 @@ fn build() -> PathBuf {
     folder.join("paxoskv")
 }
 
-/// The binary of the previous release.
-pub fn program_before() -> PathBuf {
-    released_program("PAXOSKV_TEST_PROGRAM_BEFORE", &[])
-}
-
-/// The binary of the last release without mutable keys and TTL sessions.
-pub fn program_before_swaps() -> PathBuf {
-    released_program("PAXOSKV_TEST_PROGRAM_BEFORE_SWAPS", &["--without-swaps"])
-}
-
-/// Builds a release from the project's history, unless `variable` has its path.
-fn released_program(variable: &str, options: &[&str]) -> PathBuf {
-    if let Some(path) = std::env::var_os(variable) {
-        return path.into();
-    }
-    let mut cargo = Command::new("cargo");
-    cargo.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
-    let output = cargo.args(["xtask", "before"]).args(options).output().expect("cargo runs");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8_lossy(&output.stdout).lines().last().expect("where it is").into()
-}
-
 /// A command that ignores the program that it is given, and becomes this one.
 pub fn instead(program: &Path) -> [String; 3] {
     ["sh".to_owned(), "-c".to_owned(), format!("exec '{}' \"$@\"", program.display())]

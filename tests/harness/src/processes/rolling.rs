@@ -2,15 +2,22 @@
 
 use super::{Arguments, Cluster, Shell, Signal};
 
-/// The restarts per signal, and the grace in milliseconds. Only the long tier has the machine to itself, so only it can
-/// rely on a holder never being descheduled for half of the default grace.
-fn extent() -> (usize, u64) {
-    if std::env::var_os("PAXOSKV_TEST_LONG").is_some() { (120, 1_000) } else { (24, 2_000) }
+/// How hard a test is on the holder.
+#[derive(Clone, Copy)]
+pub struct Extent {
+    /// For each signal.
+    restarts: usize,
+    grace_ms: u64,
 }
 
+/// With twice the default grace, because other tests and builds compete for the CPU.
+pub const SHORT: Extent = Extent { restarts: 24, grace_ms: 2_000 };
+/// With the default grace, for a test that has the machine to itself.
+pub const LONG: Extent = Extent { restarts: 120, grace_ms: 1_000 };
+
 /// Starts `paxoskv lock`, and waits until it has the lock.
-pub fn lock(name: &str, at: &str) -> Shell {
-    let grace = format!("--session-grace={}ms", extent().1);
+pub fn lock(name: &str, at: &str, grace_ms: u64) -> Shell {
+    let grace = format!("--session-grace={grace_ms}ms");
     let lock = Shell::start(&["lock", name, "--at", at, &grace, "--", "sh", "-c", "echo held; exec cat"]);
     assert_eq!(lock.prints(0), "held");
     lock
@@ -18,8 +25,8 @@ pub fn lock(name: &str, at: &str) -> Shell {
 
 /// Starts the seats and a holder, and asserts that it keeps its lock while they restart in turn. The holder is given the
 /// grace in milliseconds, and must echo its input for as long as it has the lock.
-pub fn roll(cluster: &mut Cluster, seats: [Arguments; 3], holder: impl Fn(u64) -> Shell) {
-    let (restarts, grace) = extent();
+pub fn roll(cluster: &mut Cluster, seats: [Arguments; 3], extent: Extent, holder: impl Fn(u64) -> Shell) {
+    let Extent { restarts, grace_ms: grace } = extent;
     let seats = seats.map(|seat| seat.with("--session-grace", format!("{grace}ms")));
     for seat in &seats {
         cluster.start_by(seat);
@@ -33,8 +40,8 @@ pub fn roll(cluster: &mut Cluster, seats: [Arguments; 3], holder: impl Fn(u64) -
         }
     }
     // A loss during the last restarts shows within a grace period, which is over once a killed holder is replaced.
-    lock("witness", &cluster.address(1)).signal(Signal::SIGKILL);
-    lock("witness", &cluster.address(1));
+    lock("witness", &cluster.address(1), grace).signal(Signal::SIGKILL);
+    lock("witness", &cluster.address(1), grace);
     assert_eq!(holder.ask("still held"), "still held");
     assert_eq!(holder.close().status, Some(0));
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::{VERSION, smoke};
 use crate::files::{copy, empty_directory, failed, write};
 use crate::run::{cargo, command, output, root, run, target};
-use crate::setup;
+use crate::tools::setup;
 use crate::tools::{MUSL_GCC, READELF};
 
 /// The size limit of the Linux binary, in bytes.

@@ -11,9 +11,10 @@ use sha2::{Digest, Sha256};
 
 use crate::checks::{self, PUBLIC};
 use crate::files::{copy, empty_directory, failed, write};
+use crate::package;
 use crate::run::{command, run, target};
+use crate::tools::setup;
 use crate::tools::{NODE, NPM};
-use crate::{package, setup};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 

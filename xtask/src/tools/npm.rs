@@ -18,6 +18,18 @@ pub(crate) fn install_tools() -> Result<(), String> {
     if fs::read(&installed).is_ok_and(|found| found == versions) {
         return Ok(());
     }
-    run(command(NPM.need()?).args(["--prefix=web", "ci", "--ignore-scripts", "--no-audit", "--no-fund"]))?;
+    install("web")?;
     fs::write(&installed, versions).map_err(failed(&installed))
+}
+
+/// Installs the packages that the lock file in a directory pins.
+pub(crate) fn install(directory: &str) -> Result<(), String> {
+    run(command(NPM.need()?).args([
+        "--prefix",
+        directory,
+        "ci",
+        "--ignore-scripts",
+        "--no-audit",
+        "--no-fund",
+    ]))
 }

@@ -1,5 +1,7 @@
 //! Earlier releases, built from the project's history, for upgrade tests.
 
+pub mod future;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,11 +10,14 @@ use std::time::SystemTime;
 use crate::files::failed;
 use crate::package;
 use crate::run::{cargo_command, command, git, root, run, target};
-use crate::setup;
 use crate::tools::WASM_BINDGEN;
+use crate::tools::setup;
 
-/// The previous release. It speaks protocol versions 6 to 9.
-pub const PREVIOUS: &str = "25931697f6e0ccef0da38e564555bdcaf69abf68";
+/// The previous release, whose own tests must pass.
+pub const PREVIOUS: &str = "50c40b7ee9d5463aee67ee32d5c195b6c45477a9";
+
+/// The last release of the previous protocol version. Upgrade tests mix its nodes and tabs with today's.
+pub const PREVIOUS_PROTOCOL: &str = "25931697f6e0ccef0da38e564555bdcaf69abf68";
 
 /// The last release without mutable keys and TTL sessions. It speaks versions 6 and 7.
 pub const BEFORE_SWAPS: &str = "32a7b04ebd700614db423a985c4b1e5f3f5388fb";
@@ -29,28 +34,35 @@ pub fn script(path: &str) -> String {
     root.join(path).display().to_string()
 }
 
-/// Builds the binary of a commit, with WebSocket links only, unless it exists. Returns its path.
+/// The binary of a commit, for a test.
 ///
-/// # Errors
+/// # Panics
 ///
-/// The commit is not in this clone, or does not compile.
-pub fn program(commit: &str) -> Result<PathBuf, String> {
+/// It has not been built.
+pub fn program(commit: &str) -> PathBuf {
+    let program = program_path(commit);
+    let part = if commit == PREVIOUS_PROTOCOL { "build/previous" } else { "build/old-releases" };
+    assert!(program.exists(), "there is no binary of {commit:.8}: run `cargo xtask test {part}`");
+    program
+}
+
+/// Builds the binary of a commit, with WebSocket links only, unless it exists.
+pub(crate) fn build_program(commit: &str) -> Result<(), String> {
     let program = program_path(commit);
     if !program.exists() {
-        let build = ["build", "--package", "paxoskv", "--no-default-features", "--features", "cli"];
         let source = check_out(commit)?;
         force_rebuild(&source.join("node/src/main.rs"))?;
-        run(&mut cargo_in(&source, &build))?;
+        run(&mut build_command(&source))?;
         // A copy keeps Cargo's own file, and the rename never exposes half a binary.
         let copy = program.with_extension("part");
-        fs::copy(shared_target().join("demo/paxoskv"), &copy).map_err(failed(&copy))?;
+        fs::copy(shared_target().join("debug/paxoskv"), &copy).map_err(failed(&copy))?;
         fs::rename(&copy, &program).map_err(failed(&program))?;
     }
-    Ok(program)
+    Ok(())
 }
 
 /// Where the binary of a commit is once it has been built.
-pub(crate) fn program_path(commit: &str) -> PathBuf {
+fn program_path(commit: &str) -> PathBuf {
     folder().join(commit).join("paxoskv")
 }
 
@@ -60,11 +72,7 @@ pub fn package_folder(commit: &str) -> PathBuf {
 }
 
 /// Builds the npm package of a commit, unless it exists.
-///
-/// # Errors
-///
-/// As for [`program`].
-pub fn package(commit: &str) -> Result<(), String> {
+pub(crate) fn package(commit: &str) -> Result<(), String> {
     if package_folder(commit).join("paxoskv_bg.wasm").exists() {
         return Ok(());
     }
@@ -77,15 +85,23 @@ pub fn rooms_folder(commit: &str) -> PathBuf {
 }
 
 /// Builds that package, unless it exists.
-pub(crate) fn rooms(commit: &str) -> Result<(), String> {
+fn rooms(commit: &str) -> Result<(), String> {
     if rooms_folder(commit).join("webrtc/paxoskv_bg.wasm").exists() {
         return Ok(());
     }
     package_from(&check_out(commit)?, &rooms_folder(commit), "webrtc")
 }
 
+/// Builds what only the long tier needs.
+pub(crate) fn build_old_releases() -> Result<(), String> {
+    build_program(BEFORE_SWAPS)?;
+    package(BEFORE_SWAPS)?;
+    package(BEFORE_QUEUE)?;
+    rooms(PREVIOUS_PROTOCOL)
+}
+
 /// Builds one entry from a copy of the project. That for tabs has the empty name.
-pub(crate) fn package_from(source: &Path, package: &Path, entry: &str) -> Result<(), String> {
+fn package_from(source: &Path, package: &Path, entry: &str) -> Result<(), String> {
     setup::target()?;
     setup::tools(&[WASM_BINDGEN])?;
     let made = package.with_file_name("made");
@@ -112,17 +128,17 @@ fn force_rebuild(crate_root: &Path) -> Result<(), String> {
 }
 
 pub(crate) fn folder() -> PathBuf {
-    target().join("before")
+    target().join("history")
 }
 
-/// The target directory for the binaries of other releases, which so share their dependencies.
+/// The target directory for the binaries of other releases, which must not replace today's.
 fn shared_target() -> PathBuf {
     folder().join("target")
 }
 
 /// Adds build metadata to the workspace's version. Without it, Cargo would take the crates of one release for those
 /// of another in a shared target directory.
-pub(crate) fn tag_version(manifest: &str, tag: &str) -> Result<String, String> {
+fn tag_version(manifest: &str, tag: &str) -> Result<String, String> {
     let start = "\nversion = \"";
     let (head, rest) = manifest.split_once(start).ok_or("Cargo.toml has no workspace version")?;
     Ok(format!("{head}{start}{}", rest.replacen('"', &format!("+{tag}\""), 1)))
@@ -147,16 +163,29 @@ pub(crate) fn check_out(commit: &str) -> Result<PathBuf, String> {
     Ok(source)
 }
 
-/// A Cargo command for a copy of the project. Its lock file still pins the dependencies, but `--locked` would
-/// reject the tagged version.
-fn cargo_in(source: &Path, arguments: &[&str]) -> Command {
+/// The command that builds `paxoskv` in a copy of the project. Its lock file still pins the dependencies, but `--locked`
+/// would reject the tagged version.
+///
+/// The workspace and an example give the dependencies the features that they have in today's tests. So Cargo finds
+/// them in the common build directory, and compiles only the release's own crates.
+fn build_command(source: &Path) -> Command {
     let mut command = cargo_command();
     command
-        .args(arguments)
-        // Not every commit has this profile.
-        .args(["--config", "profile.demo.inherits='dev'", "--config", "profile.demo.debug=false"])
-        .args(["--profile", "demo", "--target-dir"])
-        .arg(shared_target())
+        .args([
+            "build",
+            "--profile=test",
+            "--workspace",
+            "--exclude=paxoskv-bench",
+            "--bin=paxoskv",
+            "--example=echo",
+        ])
+        .args(["--no-default-features", "--features=paxoskv/cli"])
+        .args(
+            ["paxoskv", "paxoskv-core"]
+                .map(|name| format!("--config=profile.test.package.{name}.opt-level=0")),
+        )
+        .env("CARGO_BUILD_BUILD_DIR", target())
+        .env("CARGO_TARGET_DIR", shared_target())
         .current_dir(source);
     command
 }
@@ -164,6 +193,19 @@ fn cargo_in(source: &Path, arguments: &[&str]) -> Command {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Otherwise the upgrade tests would not mix the two newest versions.
+    #[test]
+    fn previous_protocol_is_one_version_behind() {
+        const FILE: &str = "core/src/wire/mod.rs";
+        let version = |source: String| -> u32 {
+            source.split_once("const PROTOCOL: u32 = ").unwrap().1.split(';').next().unwrap().parse().unwrap()
+        };
+        // A shallow clone lacks the commit, which the upgrade tests report.
+        if let Some(old) = crate::run::output(git().args(["show", &format!("{PREVIOUS_PROTOCOL}:{FILE}")])) {
+            assert_eq!(version(old) + 1, version(fs::read_to_string(root().join(FILE)).unwrap()));
+        }
+    }
 
     #[test]
     fn only_the_workspace_version_is_tagged() {

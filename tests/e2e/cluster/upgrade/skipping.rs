@@ -1,12 +1,14 @@
 //! Nodes that share no protocol version refuse each other, and their stores can still be upgraded together.
 
-use paxoskv_harness::processes::{Cluster, Process, Signal, instead, program_before_swaps};
+use paxoskv_harness::processes::{Cluster, Process, Signal, instead};
+use xtask::history::{self, BEFORE_SWAPS};
 
 use crate::cli::swaps::cli;
 
 #[test]
+#[ignore = "long"]
 fn a_seat_that_was_upgraded_alone_is_refused_and_can_go_back() {
-    let (before, mut cluster) = (program_before_swaps(), Cluster::new(&[]));
+    let (before, mut cluster) = (history::program(BEFORE_SWAPS), Cluster::new(&[]));
     let old =
         |line: String| Process::start_by(&instead(&before), &line.split(' ').collect::<Vec<_>>(), b"").end();
     for seat in 1..=3 {

@@ -1,7 +1,7 @@
 //! What a part of the tests or checks needs from the machine.
 
 use crate::run::{command, git, output};
-use crate::setup;
+use crate::tools::setup;
 use crate::tools::{Source, Tool};
 
 /// A prerequisite.

@@ -1,5 +1,10 @@
 //! The programs that builds for browsers, and tests in browsers and in networks, need: names, versions, and where they are.
 
+pub mod etcd;
+pub mod needs;
+pub(crate) mod npm;
+pub mod setup;
+
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -229,7 +234,7 @@ pub const BROWSERS: &[Tool] = &[CHROMIUM, CHROMEDRIVER, FIREFOX, GECKODRIVER];
 /// What tests in WebKit need.
 pub const WEBKIT: &[Tool] = &[WEBKIT_DRIVER, XVFB];
 
-/// Where [`setup`](crate::setup) installs programs from crates.
+/// Where [`setup`] installs programs from crates.
 pub fn installed() -> PathBuf {
     target().join("tools")
 }

@@ -1,3 +1,0 @@
-//! Upgrades that skip releases, from the last one without swaps.
-
-mod skipping;
