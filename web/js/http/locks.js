@@ -6,9 +6,10 @@ import { warnAllIgnored } from "../common/ignored.js";
 import { sleep } from "../common/sleep.js";
 import { warn } from "../common/warn.js";
 import { ATTEMPT, GRACE, LONGEST, PATIENCE, backoff, call, hasTimeToRetry, needsCheck } from "./call.js";
-import { age, inClaimSession, inRenewedSession, releaseOwn } from "./claim_session.js";
+import { Outage, inClaimSession, inRenewedSession, releaseOwn } from "./claim_session.js";
 import { LONGEST_KEPT_ALIVE, sendKeptAlive } from "./keep_alive.js";
 import { RETRY } from "./nodes.js";
+import { age } from "./opener.js";
 import { complain, ignore, lacking, read } from "./options.js";
 import { HttpError, either, ignoreAbsent, invalid, query, time, warnOfCallersInput } from "./request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./session.js";
@@ -156,7 +157,7 @@ async function request(nodes, claim, place, options) {
       const hasWaited = status === 504 || performance.now() - now >= OPENING;
       const outlasts = () => code === "NoQuorum" && hasWaited && !nodes.hasLeft && left() >= QUEUES;
       const canContinue = left() > 0 && (code === "Taken" ? isClear : (await recovers()) || outlasts());
-      mayHaveActed ||= outcomeUnknown && !canContinue;
+      mayHaveActed ||= (error instanceof Outage ? error.mayHaveActed : outcomeUnknown) && !canContinue;
       if (!canContinue && !((left() > 0 || !outcomeUnknown) && hasTimeToRetry(nodes, error, timeout, deadline))) {
         const detail = isDoubtful ? `${message}; the session may hold ${claim.what}: close it to be sure` : message;
         const isLate = code === "Taken" && deadline < end;

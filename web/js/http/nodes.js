@@ -117,7 +117,7 @@ export class Nodes {
   async send(request) {
     const done = new AbortController();
     this.onLeave((reason) => done.abort(reason), done.signal);
-    const timer = after(request.limit ?? Infinity, () => done.abort(this.#timeout()));
+    const timer = after(request.limit ?? Infinity, () => done.abort(this.timeoutError()));
     try {
       return await this.open(request, done.signal);
     } finally {
@@ -126,7 +126,7 @@ export class Nodes {
     }
   }
 
-  #timeout() {
+  timeoutError() {
     const { code = "Timeout", message = "no node answered in time" } = this.#noQuorum ?? {};
     return new HttpError({ code, detail: message });
   }
@@ -353,7 +353,8 @@ export class Nodes {
       const { ok, status, headers } = response;
       const id = headers.get(CLUSTER_ID);
       if (!id && ok && isWrite) {
-        warn(`${address} runs an older release: its locks end with it, and several erases can win`);
+        const report = request.onWarning ?? warn;
+        report(`${address} runs an older release: its locks end with it, and several erases can win`);
       }
       this.identity.check(address, id, isWrite && (ok || status >= 500));
       this.#contacts[at]?.heard(request.path, response);

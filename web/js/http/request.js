@@ -69,7 +69,7 @@ export const isTransient = (error) =>
 /** @type {(text: string) => void} Drops an older node's warnings of parameters that this client can do without. */
 export const warnOfCallersInput = (text) => void (/^(renew|request):/.test(text) || warn(text));
 
-/** @type {(error: unknown) => boolean} Whether the previous release has refused one of them. */
+/** @type {(error: unknown) => boolean} Whether an older node has refused one of them. */
 export const isUnknownParameter = (error) =>
   error instanceof HttpError && error.status === 400 && /unknown field `(claim|renew|request)`/.test(error.message);
 
