@@ -8,6 +8,9 @@ import { TAG } from "./registration.js";
 /** A session's ID: its node, and a number that increases with each session. */
 const SESSION = /^([\da-f]{32}\.\d{1,15})\.(\d{1,15})$/;
 
+/** @type {(one: { id: string }, other: { id: string }) => number} */
+const byId = (one, other) => (one.id < other.id ? -1 : 1);
+
 export class Members {
   /**
    * By node, because its new key can be reported before the end of its old one.
@@ -56,12 +59,18 @@ export class Members {
     return true;
   }
 
-  /** @returns {ListedMember[]} Of the nodes with one `memberId`, only the latest to join. */
-  list() {
-    /** @type {(one: { id: string }, other: { id: string }) => number} */
-    const byId = (one, other) => (one.id < other.id ? -1 : 1);
+  /** @returns {ListedMember[]} Every node, including those that share a `memberId`, from the earliest to join. */
+  all() {
     const byAge = [...this.#nodes.values()].sort((one, other) => one.joinedAt - other.joinedAt || byId(one, other));
-    const latest = [...new Map(byAge.map((node) => [node.memberId, node])).values()].sort(byId);
-    return latest.map(({ id, memberId, value }) => ({ id, memberId, value, isSelf: id.startsWith(`${this.#self}.`) }));
+    return byAge.map(({ id, memberId, value }) => ({ id, memberId, value, isSelf: id.startsWith(`${this.#self}.`) }));
+  }
+
+  /** @returns {ListedMember[]} One node for each `memberId`: this tab, or else the latest to join. */
+  list() {
+    const all = this.all();
+    const own = all.filter(({ isSelf }) => isSelf).at(-1);
+    // Sorting before the substitution keeps the order the same on every device.
+    const latest = [...new Map(all.map((member) => [member.memberId, member])).values()].sort(byId);
+    return latest.map((member) => (member.memberId === own?.memberId ? own : member));
   }
 }

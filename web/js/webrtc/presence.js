@@ -18,6 +18,7 @@ import { BUCKET, Registration } from "./registration.js";
 /** @import { Tab } from "../member/tab.js" */
 /** @import { Member } from "../webrtc.js" */
 /** @typedef {{ timeout: number, signal?: AbortSignal }} Limits */
+/** @typedef {{ isWanted(member: { value: unknown }): boolean, show(members: Members): Member[] }} View */
 
 /** The errors of a send that concern only its recipient. */
 const MISSED = ["LeaseEnded", "Timeout", "Overloaded"];
@@ -25,8 +26,11 @@ const MISSED = ["LeaseEnded", "Timeout", "Overloaded"];
 /** @param {unknown} value Callers may change their value afterwards. */
 const copyOf = (value) => decode(encode(value));
 
-/** @param {{ value: unknown }} member */
-const hasValue = ({ value }) => value !== undefined;
+/** @type {View} */
+const LISTED = { isWanted: ({ value }) => value !== undefined, show: (members) => members.list() };
+
+/** @type {View} Includes the members without a value, and all that share a `memberId`. */
+const RECIPIENTS = { isWanted: () => true, show: (members) => members.all() };
 
 export class Presence extends Handle {
   #tab;
@@ -47,13 +51,13 @@ export class Presence extends Handle {
 
   /** @param {unknown} [options] */
   async list(options) {
-    return (await registered(this.#tab, read("presence.list", options, "timeout signal"))).filter(hasValue);
+    return current(this.#tab, LISTED, read("presence.list", options, "timeout signal"));
   }
 
   /** @param {unknown} [options] */
   watch(options) {
     const [tab, checked] = [this.#tab, read("presence.watch", options, "onQuorum signal")];
-    return withQuorum(tab, untilLeave(tab, lists(tab, hasValue, checked.signal)), checked);
+    return withQuorum(tab, untilLeave(tab, lists(tab, LISTED, checked.signal)), checked);
   }
 }
 
@@ -61,7 +65,7 @@ export class Presence extends Handle {
 export async function broadcast(cluster, value, options) {
   const [copy, { timeout, signal }] = [copyOf(value), read("broadcast", options, "timeout signal")];
   const end = performance.now() + timeout;
-  const others = (await registered(tabOf(cluster), { timeout, signal })).filter(({ isSelf }) => !isSelf);
+  const others = (await current(tabOf(cluster), RECIPIENTS, { timeout, signal })).filter(({ isSelf }) => !isSelf);
   const limits = { timeout: Math.max(end - performance.now(), 0), signal };
   /** @param {Member} member */
   const reaches = ({ id }) =>
@@ -79,10 +83,10 @@ function within(tab, { timeout, signal }, work) {
   return clock.within(timeout, () => tab.timedOut(), run).catch(tab.fail);
 }
 
-/** @type {(tab: Tab, limits: Limits) => Promise<Member[]>} Includes the members without a value. */
-function registered(tab, limits) {
+/** @type {(tab: Tab, view: View, limits: Limits) => Promise<Member[]>} */
+function current(tab, view, limits) {
   const first = async (/** @type {AbortSignal} */ signal) => {
-    for await (const members of lists(tab, () => true, signal)) return members;
+    for await (const members of lists(tab, view, signal)) return members;
   };
   return retryOverloaded(tab, limits, (timeout) => within(tab, { ...limits, timeout }, first));
 }
@@ -90,9 +94,9 @@ function registered(tab, limits) {
 /**
  * The list of the wanted members, now and after each change.
  *
- * @type {(tab: Tab, isWanted: (member: { value: unknown }) => boolean, signal?: AbortSignal) => Iteration}
+ * @type {(tab: Tab, view: View, signal?: AbortSignal) => Iteration}
  */
-function lists(tab, isWanted, signal) {
+function lists(tab, { isWanted, show }, signal) {
   // A resumed watch is up to date, and marks the end of its first listing with `false`.
   const states = tab.iterate((core) => core.watchPrefix(BUCKET, "", true), signal, tab.unlessCleared);
   const members = new Members(tab.id, isWanted);
@@ -103,7 +107,7 @@ function lists(tab, isWanted, signal) {
       if (done) return undefined;
       if (typeof state === "boolean") isListed = !state;
       const hasChanged = typeof state === "boolean" || members.apply(state);
-      if (hasChanged && isListed) return members.list();
+      if (hasChanged && isListed) return show(members);
     }
   };
   return new Iteration(take, undefined, () => void states.return(undefined));
