@@ -10,13 +10,18 @@ import { isUp } from "../member/seats.js";
 import { Presence, broadcast } from "./presence.js";
 import { Registration } from "./registration.js";
 
-const MOVED = "Those that left early may have passed their seats to those that stayed";
-const START_AGAIN = "If they are gone for good, call recover, or start again with createRoom and share the new ticket";
+const WAYS_OUT = [
+  "The room continues when a majority of the devices with seats have it open",
+  "Those that left early may have passed their seats to those that stayed, so ask the last to leave to open it",
+  "If they are gone for good, call recover({ announce: true }) to continue from the copies in reach, or start again " +
+    "with createRoom and share the new ticket",
+  "To keep seats from moving in future, give every device handOver: false, and replaceAfter: false or a long time",
+].join(". ");
 
 /** @type {(network: import("../webrtc.js").Network) => string} What to do without a quorum. */
 export function adviceFor({ reason, peers }) {
   const cause = reason ? `Devices cannot connect: ${reason}. ` : peers.length > 0 ? "" : "No other device is linked. ";
-  return `${cause}The room continues when a majority of the devices with seats have it open. ${MOVED}. ${START_AGAIN}`;
+  return cause + WAYS_OUT;
 }
 
 export class Room extends Cluster {
