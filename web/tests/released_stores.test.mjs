@@ -17,7 +17,7 @@ async function opensWhole(options, expected) {
   assert.deepEqual(await check(cluster, expected).finally(() => cluster.leave()), []);
 }
 
-for (const release of ["ebff1d1", "25931697"]) {
+for (const release of ["ebff1d1", "25931697", "50c40b7e"]) {
   test(`a file store of ${release} opens whole`, async (t) => {
     const data = fs.mkdtempSync(`${tmpdir()}/paxoskv-`);
     t.after(() => fs.rmSync(data, { recursive: true }));

@@ -169,6 +169,28 @@ fn opens_the_stores_of_25931697() {
 }
 
 #[test]
+fn opens_the_stores_of_50c40b7e() {
+    assert_opens("50c40b7e", "cluster.tar.gz");
+}
+
+/// The remaining time is not stored, so the key is alive however old the fixture is.
+#[test]
+fn a_released_key_keeps_its_sliding_expiry() {
+    let (mut cluster, expected) = unpack("50c40b7e", "cluster.tar.gz");
+    start_all(&mut cluster);
+    let key = &expected["sliding"];
+    let found = call(&cluster, 1, "get", key, &["--show-expiry"]);
+    for field in ["value", "generation", "revision"] {
+        assert_eq!(found[field], key[field], "{field}");
+    }
+    assert_eq!(found["ttl_ms"], 24 * 3_600_000);
+
+    let renewed = call(&cluster, 2, "set", key, &["2", "--ttl", key["ttl"].as_str().unwrap()]);
+    assert_eq!(renewed["generation"], key["generation"]);
+    assert_eq!(renewed["revision"], key["revision"].as_u64().unwrap() + 1);
+}
+
+#[test]
 fn opens_stores_of_record_format_7() {
     let (cluster, _) = unpack("25931697", "expired.tar.gz");
     for seat in 1..=3 {
@@ -184,6 +206,7 @@ fn released_revisions_and_ttl_locks_continue() {
     assert_continues("ebff1d1", "cluster.tar.gz");
     assert_continues("25931697", "cluster.tar.gz");
     assert_continues("25931697", "expired.tar.gz");
+    assert_continues("50c40b7e", "cluster.tar.gz");
 }
 
 fn assert_continues(commit: &str, archive: &str) {
@@ -218,6 +241,7 @@ fn inspects_and_restores_released_backups() {
         ("ebff1d1", "cluster.tar.gz"),
         ("25931697", "cluster.tar.gz"),
         ("25931697", "expired.tar.gz"),
+        ("50c40b7e", "cluster.tar.gz"),
     ] {
         let (mut cluster, expected) = unpack(commit, archive);
         let backup = cluster.folder().join("backup");
@@ -253,7 +277,7 @@ fn cluster_for(credentials: &Json) -> Cluster {
 
 #[test]
 fn accepts_the_tickets_of_all_releases() {
-    for commit in ["c282ff8", "32a7b04", "ebff1d1", "25931697"] {
+    for commit in ["c282ff8", "32a7b04", "ebff1d1", "25931697", "50c40b7e"] {
         let credentials = read_json(&fixture(commit, "credentials.json"));
         let text = credentials["ticket"].as_str().unwrap();
         let ticket: Ticket = text.parse().unwrap();
@@ -266,12 +290,16 @@ fn accepts_the_tickets_of_all_releases() {
 
 #[test]
 fn released_passes_permit_what_they_did() {
-    ["32a7b04", "ebff1d1", "25931697"].into_iter().for_each(assert_passes);
+    ["32a7b04", "ebff1d1", "25931697", "50c40b7e"].into_iter().for_each(assert_passes);
 }
 
 #[test]
 fn a_released_metrics_pass_permits_only_metrics() {
-    let credentials = read_json(&fixture("25931697", "credentials.json"));
+    ["25931697", "50c40b7e"].into_iter().for_each(assert_metrics_pass);
+}
+
+fn assert_metrics_pass(commit: &str) {
+    let credentials = read_json(&fixture(commit, "credentials.json"));
     let cluster = cluster_for(&credentials);
     let bearer = format!("Bearer {}", credentials["passes"]["metrics"].as_str().unwrap());
     for (request, status) in [("GET /metrics", 200), ("GET /v1/kv/k", 403), ("DELETE /v1/kv/k", 403)] {

@@ -10,13 +10,18 @@ in_both_browsers!(
     opens_the_seats_of_c282ff8,
     opens_the_seats_of_32a7b04,
     opens_the_lite_database_of_32a7b04,
-    opens_the_seats_of_ebff1d1,
-    opens_the_lite_database_of_ebff1d1,
-    opens_the_room_of_ebff1d1,
-    opens_the_seats_of_25931697,
-    opens_the_lite_database_of_25931697,
-    opens_the_room_of_25931697,
-    opens_the_shrunk_room_of_25931697
+    opens_the_seats_of_ebff1d1: long_in_firefox,
+    opens_the_lite_database_of_ebff1d1: long_in_firefox,
+    opens_the_room_of_ebff1d1: long_in_firefox,
+    opens_the_seats_of_25931697: long_in_firefox,
+    opens_the_lite_database_of_25931697: long_in_firefox,
+    opens_the_room_of_25931697: long_in_firefox,
+    opens_the_shrunk_room_of_25931697: long_in_firefox,
+    opens_the_seats_of_50c40b7e: long_in_firefox,
+    opens_the_lite_database_of_50c40b7e: long_in_firefox,
+    opens_the_room_of_50c40b7e: long_in_firefox,
+    opens_the_shrunk_room_of_50c40b7e: long_in_firefox,
+    opens_the_recovered_room_of_50c40b7e: long_in_firefox,
 );
 
 const DATA: &str = include_str!("../../../web/tests/releases/data.js");
@@ -69,6 +74,14 @@ fn opens_the_lite_database_of_25931697(kind: Kind) {
     opens_whole(kind, "25931697/lite.json", "/pkg/lite.js");
 }
 
+fn opens_the_seats_of_50c40b7e(kind: Kind) {
+    opens_whole(kind, "50c40b7e/indexed-db.json", "/pkg/paxoskv.js");
+}
+
+fn opens_the_lite_database_of_50c40b7e(kind: Kind) {
+    opens_whole(kind, "50c40b7e/lite.json", "/pkg/lite.js");
+}
+
 fn opens_the_room_of_ebff1d1(kind: Kind) {
     opens_room(kind, "ebff1d1/room.json");
 }
@@ -77,9 +90,43 @@ fn opens_the_room_of_25931697(kind: Kind) {
     opens_room(kind, "25931697/room.json");
 }
 
-/// The last device works alone. The room grows again when the others return with the stores that they left with.
+fn opens_the_room_of_50c40b7e(kind: Kind) {
+    opens_room(kind, "50c40b7e/room.json");
+}
+
 fn opens_the_shrunk_room_of_25931697(kind: Kind) {
-    let fixture = read("25931697/shrunk-room.json");
+    opens_shrunk_room(kind, "25931697/shrunk-room.json");
+}
+
+fn opens_the_shrunk_room_of_50c40b7e(kind: Kind) {
+    opens_shrunk_room(kind, "50c40b7e/shrunk-room.json");
+}
+
+/// Both devices use the old ticket. The creator is alone at first, so only its stored bookmark can name the successor.
+fn opens_the_recovered_room_of_50c40b7e(kind: Kind) {
+    let text = read("50c40b7e/recovered-room.json");
+    let fixture: Json = serde_json::from_str(&text).unwrap();
+    let (browser, (_relay, address)) = (Browser::start(kind), relay(&[]));
+    let sites = [(); 2].map(|()| Site::new());
+    let tabs = sites.each_ref().map(|site| browser.tab(site));
+    for (device, tab) in tabs.iter().enumerate() {
+        start_joining(tab, &text, device, &address);
+        let successor = tab.run(
+            "const old = await joining;
+             const { ticket } = (await old.successors().next()).value;
+             window.cluster = await old.follow();
+             return { ticket, name: cluster.name }",
+        );
+        assert_eq!(successor, fixture["successor"]);
+        assert_eq!(tab.run("return cluster.memberId"), fixture["devices"][device]["memberId"]);
+        assert_eq!(tab.run("return (await cluster.get('inherited')).value"), "from the old room");
+    }
+    assert_eq!(tabs[1].run("return data.check(cluster, fixture.expected)"), json!([]));
+}
+
+/// The last device works alone. The room grows again when the others return with the stores that they left with.
+fn opens_shrunk_room(kind: Kind, fixture: &str) {
+    let fixture = read(fixture);
     let (browser, (_relay, address)) = (Browser::start(kind), relay(&[]));
     let sites = [(); 3].map(|()| Site::new());
     let [creator, guest, last] = sites.each_ref().map(|site| browser.tab(site));
@@ -99,10 +146,21 @@ fn start_joining(tab: &Tab, fixture: &str, device: usize, relay: &str) {
     tab.run_with(
         "window.fixture = JSON.parse(given.fixture);
          await data.restore(fixture.devices[given.device].databases);
+         Object.assign(localStorage, fixture.devices[given.device].localStorage);
          const { join } = await import('/pkg/webrtc.js');
          window.joining = join(fixture.ticket, { relay: given.relay })",
         json!({ "fixture": fixture, "device": device, "relay": relay }),
     );
+}
+
+/// The device has its recorded ID, and its new presence entry replaces the stored one.
+fn assert_same_member(tab: &Tab, id: &Json) {
+    let values = tab.run_with(
+        "await cluster.presence.set('back');
+         return (await cluster.presence.list()).filter(({ memberId }) => memberId === given).map(({ value }) => value)",
+        id.clone(),
+    );
+    assert_eq!(values, json!(["back"]), "{id}");
 }
 
 fn opens_room(kind: Kind, fixture: &str) {
@@ -117,6 +175,11 @@ fn opens_room(kind: Kind, fixture: &str) {
     for (device, tab) in tabs.iter().enumerate() {
         assert_eq!(tab.run("return (window.cluster = await joining).name"), fixture["name"]);
         tab.sits(serde_json::from_value(fixture["devices"][device]["seat"].clone()).unwrap());
+    }
+    for (device, tab) in tabs.iter().enumerate() {
+        if let Some(id) = fixture["devices"][device].get("memberId") {
+            assert_same_member(tab, id);
+        }
     }
     assert_eq!(tabs[2].run("return data.check(cluster, fixture.expected)"), json!([]));
     let too_large = tabs[0].throws("await cluster.put('large', new Uint8Array(100_001))");

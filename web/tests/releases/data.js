@@ -1,4 +1,5 @@
-// Writes and checks the data of the fixtures in `tests/compat/fixtures`. It has no imports, so a test can hand it to a page.
+// Writes and checks the data of the fixtures in `tests/compat/fixtures`. It has no imports, so a test can hand it to
+// a page.
 
 /** JSON for the values that the fixtures hold. Other values than JSON's become `{ $: type, content }`. */
 export function toJson(value) {
@@ -42,7 +43,10 @@ const VALUES = [
   [["compound", 1], true],
 ];
 
-/** Fills a cluster, and resolves to what `check` expects of it. "paxoskv/lite" has no buckets or TTL locks. */
+/** In milliseconds. The remaining time is not stored, so a fixture does not expire. */
+const TTL = 3_600_000;
+
+/** Fills a cluster, and resolves to what `check` expects of it. "paxoskv/lite" has no buckets or TTLs. */
 export async function fill(cluster, { isLite = false } = {}) {
   const keys = VALUES.map(([key]) => ({ key }));
   for (const [key, value] of VALUES) await cluster.put(key, value);
@@ -61,13 +65,14 @@ export async function fill(cluster, { isLite = false } = {}) {
     await cluster.dropBucket("dropped");
   }
   const ttl = cluster.swap && (await fillMutable(cluster, keys, isLite));
+  const sliding = isLite ? undefined : await fillSliding(cluster, keys);
   let lock;
   for (let n = 0; n < 5; n++) lock = await cluster.lock("job", (held) => held.fencingToken);
   const election = cluster.election("chair");
   const { fencingToken: office } = await election.campaign("anna");
   await election.resign();
   for (const entry of keys) entry.found = await cluster.get(entry.key, { bucket: entry.bucket });
-  return toJson({ keys, lock, office, ttl });
+  return toJson({ keys, lock, office, ttl, sliding });
 }
 
 /** Adds mutable keys to `keys`. Resolves to a TTL lock that is still held, where the entry has such locks. */
@@ -79,7 +84,7 @@ async function fillMutable(cluster, keys, isLite) {
   }
   await cluster.set("mutable again", "second");
   if (isLite) return undefined;
-  return cluster.lock("held", { ttl: 3_600_000 }, (held) => ({ token: held.fencingToken, session: held.detach() }));
+  return cluster.lock("held", { ttl: TTL }, (held) => ({ token: held.fencingToken, session: held.detach() }));
 }
 
 /** Resolves to the differences from what `fillMutable` left. */
@@ -96,9 +101,31 @@ async function checkMutable(cluster, { found }, ttl) {
   return differences;
 }
 
+/** Adds a key with a sliding expiry, and one that is attached to it, to `keys`. */
+async function fillSliding(cluster, keys) {
+  for (let n = 0; n < 3; n++) await cluster.set("sliding", n, { ttl: TTL });
+  await cluster.put("attached", true, { boundTo: "sliding" });
+  keys.push({ key: "sliding" }, { key: "attached" });
+  return { ttl: TTL, session: await cluster.owner("sliding") };
+}
+
+/** Resolves to the differences from what `fillSliding` left. */
+async function checkSliding(cluster, { ttl, session }) {
+  const differences = [];
+  const found = await cluster.get("sliding");
+  // This fails if the key has another TTL, or none.
+  const { generation, revision } = await cluster.set("sliding", "next", { ttl });
+  if (generation !== found?.generation || revision !== found.revision + 1) differences.push("a renewal made a new key");
+  await cluster.endSession(session);
+  for (const key of ["sliding", "attached"]) {
+    if (await cluster.get(key)) differences.push(`"${key}" has outlived its session`);
+  }
+  return differences;
+}
+
 /** Resolves to the differences between a cluster and what `fill` returned. */
 export async function check(cluster, expected) {
-  const { keys, lock, office, ttl } = fromJson(expected);
+  const { keys, lock, office, ttl, sliding } = fromJson(expected);
   const differences = [];
   const show = (value) => JSON.stringify(toJson(value), (_, part) => sorted(part));
   for (const { key, bucket, found } of keys) {
@@ -107,6 +134,7 @@ export async function check(cluster, expected) {
   }
   const mutable = keys.find(({ key }) => key === "mutable");
   if (mutable) differences.push(...(await checkMutable(cluster, mutable, ttl)));
+  if (sliding) differences.push(...(await checkSliding(cluster, sliding)));
   if ((await cluster.put("text", "another")).won) differences.push("a key was written twice");
   const election = cluster.election("chair");
   const tokens = [
@@ -145,7 +173,8 @@ export async function dump(prefix) {
   const dumpDatabase = async (name) => {
     const database = await result(indexedDB.open(name));
     const all = [...database.objectStoreNames];
-    const transaction = database.transaction(all);
+    // The bookmark of a recovered room has no object stores.
+    const transaction = all.length > 0 ? database.transaction(all) : undefined;
     const stores = await Promise.all(all.map((store) => dumpStore(transaction.objectStore(store))));
     database.close();
     return { name, version: database.version, stores };

@@ -35,6 +35,7 @@ const PAGE = `<script type="module">
       const rooms = await import("/room.js");
       fixtures.room = await rooms.record(${JSON.stringify(relay)}, false);
       fixtures["shrunk-room"] = await rooms.record(${JSON.stringify(relay)}, true);
+      fixtures["recovered-room"] = await rooms.recordRecovered(${JSON.stringify(relay)});
     }
     report({ fixtures });
   } catch (error) {
