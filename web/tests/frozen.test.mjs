@@ -15,17 +15,18 @@ const FROZEN = fileURLToPath(new URL("../../tests/compat/frozen", import.meta.ur
 /** It has a copy of today's package, React and TypeScript. */
 const MODULES = fileURLToPath(new URL("../examples/node_modules", import.meta.url));
 
-for (const release of ["c282ff8", "32a7b04", "ebff1d1", "25931697"]) {
+for (const release of ["c282ff8", "32a7b04", "ebff1d1", "25931697", "50c40b7e"]) {
   const api = JSON.parse(fs.readFileSync(`${FROZEN}/${release}/javascript/api.json`));
   const entries = Object.entries(api.entries).map(([name, entry]) => [name, api.entries[entry.sameAs] ?? entry]);
 
   test(`the TypeScript examples and the types of ${release} compile`, (t) => {
     const project = fs.mkdtempSync(`${tmpdir()}/paxoskv-`);
     t.after(() => fs.rmSync(project, { recursive: true }));
-    fs.cpSync(`${FROZEN}/${release}/javascript/typescript`, project, { recursive: true });
+    fs.cpSync(`${FROZEN}/${release}/javascript`, project, { recursive: true });
     fs.symlinkSync(MODULES, `${project}/node_modules`);
-    fs.writeFileSync(`${project}/src/api.ts`, programOf(entries));
-    const tsc = spawnSync(process.execPath, [`${MODULES}/typescript/bin/tsc`], { cwd: project, encoding: "utf8" });
+    const cwd = `${project}/typescript`;
+    fs.writeFileSync(`${cwd}/src/api.ts`, programOf(entries));
+    const tsc = spawnSync(process.execPath, [`${MODULES}/typescript/bin/tsc`], { cwd, encoding: "utf8" });
     assert.equal(tsc.status, 0, tsc.stdout + tsc.stderr);
   });
 

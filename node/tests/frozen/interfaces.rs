@@ -31,6 +31,7 @@ fn commands_options_and_variables_remain() {
         .chain(list!("32a7b04/commands.txt"))
         .chain(list!("ebff1d1/commands.txt"))
         .chain(list!("25931697/commands.txt"))
+        .chain(list!("50c40b7e/commands.txt"))
     {
         let (command, options) = line.split_once(':').unwrap();
         let arguments: Vec<&str> = command.split(' ').chain(["--help"]).collect();
@@ -76,8 +77,10 @@ fn configuration_keys_remain() {
         paxoskv(&["completions", "bash", "--config", file.to_str().unwrap()], "").status.success()
     };
     assert!(!is_known("no-such-option"));
-    let keys =
-        list!("32a7b04/config.txt").chain(list!("ebff1d1/config.txt")).chain(list!("25931697/config.txt"));
+    let keys = list!("32a7b04/config.txt")
+        .chain(list!("ebff1d1/config.txt"))
+        .chain(list!("25931697/config.txt"))
+        .chain(list!("50c40b7e/config.txt"));
     for key in keys.collect::<BTreeSet<_>>() {
         assert!(is_known(key), "a file can no longer set {key}");
     }
@@ -101,8 +104,10 @@ fn http_routes_remain() {
         }
     };
     assert!(!is_routed("GET /v1/nothing") && !is_routed("DELETE /v1/status"));
-    for route in
-        list!("32a7b04/routes.txt").chain(list!("ebff1d1/routes.txt")).chain(list!("25931697/routes.txt"))
+    for route in list!("32a7b04/routes.txt")
+        .chain(list!("ebff1d1/routes.txt"))
+        .chain(list!("25931697/routes.txt"))
+        .chain(list!("50c40b7e/routes.txt"))
     {
         assert!(is_routed(route), "{route} is gone");
     }

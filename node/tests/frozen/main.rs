@@ -1,5 +1,5 @@
-//! Programs and interfaces of earlier releases, from `tests/compat/frozen`, against today's code. They share one binary to
-//! save compile time.
+//! Programs and interfaces of earlier releases, from `tests/compat/frozen`, against today's code. They share one
+//! binary to save compile time.
 #![cfg(feature = "cli")]
 #![allow(clippy::unwrap_used)]
 
@@ -81,4 +81,8 @@ frozen! {
     block_on election_axum_25931697 = "../../../tests/compat/frozen/25931697/election_axum.rs";
     block_on embed_25931697 = "../../../tests/compat/frozen/25931697/embed.rs";
     block_on lock_25931697 = "../../../tests/compat/frozen/25931697/lock.rs";
+
+    compile exports_50c40b7e = "../../../tests/compat/frozen/50c40b7e/exports.rs";
+    run crate_doc_50c40b7e = "../../../tests/compat/frozen/50c40b7e/crate_doc.rs";
+    run crate_doc_failover_50c40b7e = "../../../tests/compat/frozen/50c40b7e/crate_doc_failover.rs";
 }

@@ -12,7 +12,7 @@ const SAMPLES = {
   ...{ autoReplace: 100, memory: true, data: "d", persist: false, sessionSilence: 100, sessionGrace: 100 },
   ...{ suspendAfter: 100, peerTimeout: 100, heartbeat: 100, maxKey: 100, maxValue: 100 },
   ...{ mutable: true, ifVersion: "0.0", ttl: 5000, onQuorum() {}, links() {}, storage() {} },
-  ...{ quota: 1 << 30, onReset() {} },
+  ...{ quota: 1 << 30, onReset() {}, consistent: true, endWithSession: true, throwOnLeave: true },
 };
 
 /** The arguments before the options, where they are not just one name. */
@@ -46,6 +46,9 @@ async function objectsOf(cluster, { types }) {
   return objects;
 }
 
+/** A healthy cluster omits these, so only their types are checked. */
+const OPTIONAL = ["Status.warnings"];
+
 /** The listed members that these objects lack. */
 export function missingMembers(objects, { types }) {
   return Object.entries(objects).flatMap(([type, object]) =>
@@ -56,14 +59,14 @@ export function missingMembers(objects, { types }) {
 /** Resolves to the listed members and options that an entry lacks, and to the number of options that were tried. */
 export async function check({ join }, name, listed) {
   const objects = await objectsOf(await join(name), listed);
-  const missing = missingMembers(objects, listed);
+  const missing = missingMembers(objects, listed).filter((member) => !OPTIONAL.includes(member));
   let tried = 0;
   for (const [call, options] of Object.entries(listed.options)) {
     const [type, method] = call.split(".");
     const target = call === "join" ? join : objects[type][method].bind(objects[type]);
     const before = ARGUMENTS[call] ?? (WITHOUT_ARGUMENTS.test(call) ? [] : ["k"]);
-    // `http` goes with a pass only, which `tests/e2e/npm/http/cross_origin.rs` tests.
-    for (const option of options.filter((option) => option !== "http")) {
+    // `http` and `strict` go with a pass only: see `tests/e2e/npm/http/cross_origin.rs`.
+    for (const option of options.filter((option) => !["http", "strict"].includes(option))) {
       if (!(option in SAMPLES)) throw new Error(`there is no sample of the option ${option}`);
       try {
         await target(...before, { [option]: SAMPLES[option], signal: SAMPLES.signal }, () => {});

@@ -25,21 +25,13 @@ async function serves(release, example, seats, { query = "", env = {} }) {
   assert.equal((await runtime.request("PUT", "/keys/k", "v")).won, true);
 }
 
-for (const release of ["ebff1d1", "25931697"]) {
+for (const release of ["ebff1d1", "25931697", "50c40b7e"]) {
   test(`three objects of ${release} resume their seats, and have all data`, async () => {
     const probe = new Probe({ objects: true, sessionGrace: 60_000 });
     await run("tar", ["-xzf", path(`../../../tests/compat/fixtures/${release}/objects.tar.gz`), "-C", probe.directory]);
     await probe.start();
     await Promise.all([1, 2, 3].map((seat) => probe.reaches(seat, "voting")));
     assert.deepEqual(await probe.do("check", JSON.parse(readFileSync(`${probe.directory}/expected.json`))), []);
-  });
-
-  test(`${release}'s example of three objects runs`, () =>
-    serves(release, "three-objects", [1, 2, 3], { query: "?bootstrap" }));
-
-  test(`${release}'s example of a third vote runs`, async () => {
-    const { options } = await Nodes.start();
-    await serves(release, "third-vote", [3], { env: { NODES: options.ws.join(), CLUSTER_SECRET: SECRET } });
   });
 
   test(`the entry has the names of ${release}`, async () => {
@@ -49,5 +41,16 @@ for (const release of ["ebff1d1", "25931697"]) {
     writeFileSync(`${cwd}/tsconfig.json`, JSON.stringify({ extends: path("tsconfig.json"), include: ["api.ts"] }));
     const { stdout, code } = await run(path("../../node_modules/.bin/tsc"), [], { cwd }).catch((error) => error);
     assert.equal(code, undefined, stdout);
+  });
+}
+
+// Later releases have the same examples.
+for (const release of ["ebff1d1", "25931697"]) {
+  test(`${release}'s example of three objects runs`, () =>
+    serves(release, "three-objects", [1, 2, 3], { query: "?bootstrap" }));
+
+  test(`${release}'s example of a third vote runs`, async () => {
+    const { options } = await Nodes.start();
+    await serves(release, "third-vote", [3], { env: { NODES: options.ws.join(), CLUSTER_SECRET: SECRET } });
   });
 }

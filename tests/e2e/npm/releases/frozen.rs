@@ -10,9 +10,9 @@ use tempfile::TempDir;
 
 use crate::support::bounded::bounded;
 
-in_both_browsers!(released_members_and_options_exist, the_entry_for_tabs_takes_ws);
+in_both_browsers!(released_members_and_options_exist: long_in_firefox, the_entry_for_tabs_takes_ws);
 
-/// The releases that have examples for members and bundlers.
+/// The releases that have examples for members and bundlers. Those of 50c40b7e are the same as in 25931697.
 const RELEASES: [&str; 3] = ["32a7b04", "ebff1d1", "25931697"];
 
 /// Those that also have examples for hooks and rooms.
@@ -87,6 +87,8 @@ fn released_members_and_options_exist(kind: Kind) {
         ("ebff1d1", "paxoskv/lite", "lite.js"),
         ("25931697", "paxoskv", "paxoskv.js"),
         ("25931697", "paxoskv/lite", "lite.js"),
+        ("50c40b7e", "paxoskv", "paxoskv.js"),
+        ("50c40b7e", "paxoskv/lite", "lite.js"),
     ] {
         let checked = tab.run_with(
             "return api.check(await import(`/pkg/${given.file}`), given.release, given.listed)",
@@ -95,7 +97,7 @@ fn released_members_and_options_exist(kind: Kind) {
         assert_eq!(checked["missing"], json!([]), "{entry} of {release}");
         assert!(checked["tried"].as_u64() > Some(20), "{entry} of {release}: {checked}");
     }
-    for release in RELEASES {
+    for release in RELEASES.into_iter().chain(["50c40b7e"]) {
         let missing = tab.run_with(
             "const { connect } = await import('/pkg/http.js');
              return api.missingMembers({ Client: connect(location.origin) }, given)",
@@ -193,6 +195,35 @@ fn room_example_runs(release: &str) {
     tab.shows("output", "somebody was here before");
 }
 
+#[test]
+fn the_poker_example_runs() {
+    let (project, (_relay, relay)) = (project("50c40b7e", "poker"), crate::tabs::rooms::relay(&[]));
+    let (source, modules) = (project.path().join("poker.tsx"), root().join("web/examples/node_modules"));
+    let text = std::fs::read_to_string(&source).unwrap();
+    std::fs::write(source, text.replace("ws://127.0.0.1:7400", &relay)).unwrap();
+    for name in ["react", "react-dom"] {
+        std::os::unix::fs::symlink(modules.join(name), project.path().join("node_modules").join(name))
+            .unwrap();
+    }
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::of(bundle("vite", project.path())));
+    let tab = browser.open("about:blank");
+    let press = |button: &str, label: &str| {
+        tab.shows(button, label);
+        tab.run_with("document.querySelector(given).click()", json!(button));
+    };
+    tab.go(&site.url());
+    press("main > button", "Become the host");
+    tab.shows("main > ul li", "Guest (host)");
+    tab.fill("form input", "Login");
+    press("form button", "Add story");
+    press("fieldset button:nth-of-type(4)", "5");
+    tab.shows("fieldset li", "Guest: ✓");
+    // Only the host can reveal, so the member ID must survive the reload.
+    tab.reload();
+    press("fieldset button:nth-of-type(7)", "Reveal");
+    tab.shows("fieldset li", "Guest: 5");
+}
+
 /// The page downloads the build with WebSocket only once it joins native nodes.
 #[track_caller]
 fn joins_native_nodes(browser: &Browser, origin: &str) {
@@ -229,6 +260,7 @@ fn the_entry_for_tabs_takes_ws_in_each_bundler() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_entry_for_tabs_takes_ws_on_the_vite_development_server() {
     let browser = Browser::start(Kind::Chromium);
     for is_linked in [false, true] {
