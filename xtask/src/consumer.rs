@@ -11,6 +11,9 @@ use crate::run::{cargo_command, git, root, run, target};
 
 const SOURCE: &str = "tests/compat/consumer";
 
+/// The released tutorial. It needs gossipsub, which the workspace lacks.
+const FROZEN_CHAT: &str = "tests/compat/frozen/50c40b7e/chat.rs";
+
 fn path(name: &str) -> PathBuf {
     target().join("consumer").join(name)
 }
@@ -66,6 +69,7 @@ pub(crate) fn build_chat() -> Result<(), String> {
         format!("{manifest}paxoskv = {{ {source},{} }}\n", dependency_options(&tutorial)?),
     )?;
     write(&to.join("src/main.rs"), blocks(&tutorial, "rust").collect::<Vec<_>>().join("\n\n"))?;
+    copy(&root().join(FROZEN_CHAT), &to.join("src/bin/released.rs"))?;
     cargo(&to, &["build"])?;
     check_versions(&read(&from.join("Cargo.lock"))?, &read(&to.join("Cargo.lock"))?)
 }

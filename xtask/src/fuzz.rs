@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::thread;
 
-use crate::run::{all_errors, cargo_command, output, root, run, rust_files, target};
+use crate::run::{DEPENDENCY_PROFILE, all_errors, cargo_command, output, root, run, rust_files, target};
 
 /// What the compiler does for coverage, as cargo-fuzz has it.
 const COVERAGE: &str = "--cfg fuzzing -C passes=sancov-module -C codegen-units=1 \
@@ -22,14 +22,6 @@ pub const SECONDS: u64 = 10;
 
 /// The default seed: what one run of a commit finds, the next one finds as well.
 pub const SEED: u32 = 1;
-
-/// The workspace's profile for dependencies, with which Clippy reuses those that it has checked there.
-const AS_IN_WORKSPACE: [&str; 4] = [
-    "profile.dev.opt-level=0",
-    "profile.dev.package.'*'.debug=false",
-    "profile.dev.package.'*'.debug-assertions=false",
-    "profile.dev.package.'*'.overflow-checks=false",
-];
 
 /// Limits of one input: an input that takes longer, or more memory, is reported like one that panics.
 const LIMITS: [&str; 2] = ["-timeout=20", "-rss_limit_mb=1024"];
@@ -98,7 +90,7 @@ pub(crate) fn clippy() -> Result<(), String> {
     run(cargo_command()
         .args(["clippy", "--locked", "--manifest-path", "fuzz/Cargo.toml", "--target-dir"])
         .arg(target())
-        .args(AS_IN_WORKSPACE.iter().flat_map(|setting| ["--config", setting]))
+        .args(DEPENDENCY_PROFILE)
         .args(["--", "-D", "warnings"])
         // With this, libfuzzer-sys only tells the linker about the library, and Clippy does not link.
         .env("CUSTOM_LIBFUZZER_PATH", target().join("libunused.a")))

@@ -21,6 +21,14 @@ const LONGEST_SHOWN: usize = 300;
 /// Variables that tell otherwise equal commands apart.
 const SHOWN_VARIABLES: [&str; 2] = ["CHROMEDRIVER", "GECKODRIVER"];
 
+/// The workspace's profile for dependencies. With it, another workspace reuses those that were compiled here.
+pub(crate) const DEPENDENCY_PROFILE: [&str; 4] = [
+    "--config=profile.dev.opt-level=0",
+    "--config=profile.dev.package.'*'.debug=false",
+    "--config=profile.dev.package.'*'.debug-assertions=false",
+    "--config=profile.dev.package.'*'.overflow-checks=false",
+];
+
 /// The project's root.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("."))

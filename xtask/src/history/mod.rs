@@ -9,7 +9,7 @@ use std::time::SystemTime;
 
 use crate::files::failed;
 use crate::package;
-use crate::run::{cargo_command, command, git, root, run, target};
+use crate::run::{DEPENDENCY_PROFILE, cargo_command, command, git, root, run, target};
 use crate::tools::WASM_BINDGEN;
 use crate::tools::setup;
 
@@ -184,6 +184,7 @@ fn build_command(source: &Path) -> Command {
             ["paxoskv", "paxoskv-core"]
                 .map(|name| format!("--config=profile.test.package.{name}.opt-level=0")),
         )
+        .args(DEPENDENCY_PROFILE)
         .env("CARGO_BUILD_BUILD_DIR", target())
         .env("CARGO_TARGET_DIR", shared_target())
         .current_dir(source);
