@@ -4,7 +4,7 @@
 //! wasm-pack test --headless --chrome --firefox transport-webrtc
 //! ```
 //!
-//! `cargo xtask test wasm/webrtc` also starts a relay, for the tests that are otherwise ignored. `webdriver.json` lets
+//! `cargo xtask test wasm/transports` also starts a relay, for the ignored tests. `webdriver.json` lets
 //! the browsers connect over the loopback interface, so the machine needs no other. For that they need permission
 //! to use a camera, which is a fake one and stays off.
 #![cfg(target_family = "wasm")]
