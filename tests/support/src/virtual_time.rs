@@ -137,7 +137,7 @@ pub struct SlowStorage<W = Duration> {
 
 /// How long a write takes.
 pub trait WriteTime {
-    async fn wait(&mut self, timer: &VirtualTimer, batch: &Batch);
+    fn wait(&mut self, timer: &VirtualTimer, batch: &Batch) -> impl Future<Output = ()>;
 }
 
 impl WriteTime for Duration {
@@ -191,6 +191,12 @@ pub struct World {
     /// The number of sleeps that have ended.
     pub steps: u64,
     pool: LocalPool,
+}
+
+impl Default for World {
+    fn default() -> Self {
+        Self::new()
+    }
 }
 
 impl World {
