@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use futures::future::{try_join, try_join_all};
+use futures::future::try_join;
 use paxoskv_core::memory::MemoryStorage;
 
 use super::scenario::{MS, SECOND};
@@ -52,7 +52,7 @@ impl Run {
         let (gap, order) = (200 * MS + 10 * self.scenario.delays.phase(), RefCell::new(Vec::new()));
         let guard = self.succeeds("a lock", self.at(self.pick(&others)).lock(&name)).await?;
         let seats: Vec<usize> = others.iter().copied().filter(|node| *node > 0).collect();
-        let waiters = try_join_all((0..4).map(async |turn| {
+        let waiters = self.clients((0..4).map(async |turn| {
             self.clock.sleep_micros(turn * gap).await;
             let guard = self.succeeds("a waiting lock", self.at(self.pick(&seats)).lock(&name)).await?;
             order.borrow_mut().push(turn);

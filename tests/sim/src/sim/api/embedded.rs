@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use futures::future::{try_join, try_join_all};
+use futures::future::try_join;
 use paxoskv_core::recipes::Holding;
 use paxoskv_core::{Cluster, Error, Generation, Session, SessionId};
 
@@ -83,7 +83,7 @@ impl Run {
         if self.chance(700) {
             self.attach_key(node, session.id()).await?;
         }
-        try_join_all((0..=self.below(2)).map(async |_| -> Checked {
+        self.clients((0..=self.below(2)).map(async |_| -> Checked {
             for _ in self.rounds() {
                 self.take_and_release(&cluster, node, Tenure::Within(&session)).await?;
             }

@@ -29,7 +29,11 @@ impl Run {
         }
         let doomed = self.scenario.lasting.as_ref().and_then(|lasting| lasting.doomed);
         match self.scenario.pattern {
-            Pattern::Independent => self.independent_faults(doomed).await,
+            Pattern::Independent => {
+                for _ in 0..self.scenario.faults {
+                    self.dice.fork(self.independent_fault(doomed)).await;
+                }
+            }
             Pattern::CrashLoop => self.crash_loop(doomed).await,
             Pattern::FalseSuspicion(owner) => self.false_suspicion(owner).await,
         }
@@ -37,24 +41,17 @@ impl Run {
     }
 
     /// Most faults replace the previous one.
-    async fn independent_faults(self: &Rc<Self>, doomed: Option<usize>) {
-        for _ in 0..self.scenario.faults {
-            let step = self.pick(&[
-                Step::Anything,
-                Step::Proposal,
-                Step::Proposal,
-                Step::Decision,
-                Step::SessionEnd,
-            ]);
-            let node = self.catch(step, doomed.filter(|_| self.chance(500))).await;
-            if self.chance(700) {
-                self.heal();
-            }
-            match self.below(3) {
-                0 => self.isolate(node),
-                1 => self.crash_soon(node).await,
-                _ => self.inject(&[self.any_fault(node)]),
-            }
+    async fn independent_fault(self: &Rc<Self>, doomed: Option<usize>) {
+        let step =
+            self.pick(&[Step::Anything, Step::Proposal, Step::Proposal, Step::Decision, Step::SessionEnd]);
+        let node = self.catch(step, doomed.filter(|_| self.chance(500))).await;
+        if self.chance(700) {
+            self.heal();
+        }
+        match self.below(3) {
+            0 => self.isolate(node),
+            1 => self.crash_soon(node).await,
+            _ => self.inject(&[self.any_fault(node)]),
         }
     }
 
@@ -104,7 +101,9 @@ impl Run {
         let caught =
             self.at_most(if let Step::SessionEnd = step { 3 * SECOND } else { SECOND }, caught).await;
         self.conditions().trap = None;
-        caught.or(only).unwrap_or_else(|| self.pick(&self.scenario.nodes().collect::<Vec<_>>()))
+        // Drawn in any case, so that later faults do not depend on whether the trap has caught a node.
+        let any = self.pick(&self.scenario.nodes().collect::<Vec<_>>());
+        caught.or(only).unwrap_or(any)
     }
 
     /// Its peers notice either at once, or through a timeout.

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::pin::pin;
 
-use futures::future::{Either, select, try_join_all};
+use futures::future::{Either, select};
 use futures::{FutureExt, StreamExt};
 use paxoskv_core::SeatState;
 
@@ -48,7 +48,7 @@ impl Run {
                 self.clock.sleep_micros(SECOND).await;
             }
         }
-        let rivals = try_join_all(shares.iter().map(async |share| -> Checked {
+        let rivals = self.clients(shares.iter().map(async |share| -> Checked {
             let node = self.pick(&equal);
             loop {
                 match self.set(node).await? {
@@ -70,7 +70,7 @@ impl Run {
         };
         // Two rivals share a node, which combines their calls.
         let [shared, other, own] = [(); 3].map(|()| self.pick(&served));
-        let rivals = try_join_all([shared, shared, other].map(async |node| -> Checked {
+        let rivals = self.clients([shared, shared, other].map(async |node| -> Checked {
             loop {
                 write(node).await?;
                 self.pause(1 + self.scenario.phase() / 8).await;

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use futures::future::{try_join, try_join_all};
+use futures::future::try_join;
 
 use super::embedded::{Request, Tenure};
 use super::network::Fault;
@@ -45,7 +45,7 @@ impl Run {
         let shares: [Cell<u64>; 3] = Default::default();
         // A rival that is cancelled during its release would keep the lock for its TTL.
         let is_over = Cell::new(false);
-        let rivals = try_join_all(shares.iter().map(async |share| -> Checked {
+        let rivals = self.clients(shares.iter().map(async |share| -> Checked {
             let node = self.pick(&near);
             while !is_over.get() {
                 self.take_turn(node, theirs).await?;

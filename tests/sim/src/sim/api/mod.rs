@@ -68,7 +68,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::executor::LocalSpawner;
-use futures::future::{Either, select, try_join, try_join_all};
+use futures::future::{Either, LocalBoxFuture, TryJoinAll, select, try_join, try_join_all};
 use futures::task::LocalSpawnExt;
 use paxoskv_core::memory::Network;
 use paxoskv_core::{Error, Session};
@@ -80,7 +80,7 @@ use keys::Keys;
 use network::Conditions;
 use nodes::Node;
 use oracle::Oracle;
-use paxoskv_support::dice::Dice;
+use paxoskv_support::dice::TaskDice;
 use paxoskv_support::virtual_time::{VirtualTimer, World};
 use scenario::{MS, Pattern, SECOND, Scenario};
 
@@ -95,7 +95,7 @@ type Checked<T = ()> = Result<T, String>;
 struct Run {
     scenario: Scenario,
     clock: VirtualTimer,
-    dice: RefCell<Dice>,
+    dice: TaskDice,
     network: Network,
     conditions: Arc<Mutex<Conditions>>,
     spawner: LocalSpawner,
@@ -132,14 +132,14 @@ fn simulate<T: 'static>(
     let mut world = World::with_delay(Duration::ZERO);
     let (clock, start) = (world.timer.clone(), aged.map_or(0, |aged| aged.now));
     clock.jump(Duration::from_micros(start));
-    let conditions = Arc::new(Mutex::new(Conditions::new(&scenario, clock.clone(), Dice::new(!seed), trace)));
+    let conditions = Arc::new(Mutex::new(Conditions::new(&scenario, clock.clone(), seed, trace)));
     let hook = conditions.clone();
     world.network.intercept(move |from, to, event| {
         let [from, to] = [from, to].map(|node| node.parse().unwrap_or_default());
         hook.lock().unwrap_or_else(PoisonError::into_inner).transmit(from, to, event)
     });
     let run = Rc::new(Run {
-        dice: RefCell::new(Dice::new(seed)),
+        dice: TaskDice::new(seed),
         network: world.network.clone(),
         conditions,
         spawner: world.spawner(),
@@ -187,33 +187,22 @@ impl Run {
             self.at_most(3 * SECOND, has_formed).await;
         }
         if self.scenario.has_upgrade {
-            self.rolling_upgrade().await?;
+            self.dice.fork(self.rolling_upgrade()).await?;
         }
         let count = if self.scenario.lasting.is_some() { self.below(3) } else { 2 + self.below(3) };
-        let clients = try_join_all((0..count).map(async |n| match (self.scenario.pattern, self.below(5)) {
+        let clients = self.clients((0..count).map(async |n| match (self.scenario.pattern, self.below(5)) {
             (Pattern::FalseSuspicion(owner), _) if n == 0 => self.session_client(owner, None).await,
             (_, 0) => self.key_client().await,
             (_, 1 | 2) => self.embedded_client().await,
             _ => self.remote_client().await,
         }));
         let extra = 120 * SECOND + BOUND_PHASES * self.scenario.phase();
-        let work =
-            async { self.bounded("the clients' work", extra, try_join(clients, self.backup())).await? };
-        let ((_, backup), ()) = try_join(work, self.faults_and_progress()).await?;
-        self.check_all_free().await?;
-        if backup.is_none() && self.chance(50) {
-            self.check_lock_rivals().await?;
-        }
-        if self.scenario.lasting.is_none() {
-            if self.chance(300) {
-                self.check_busy_key().await?;
-            }
-            self.check_counter().await?;
-            if backup.is_none() && self.chance(100) {
-                self.check_set_rivals().await?;
-            }
-        }
-        self.check_recovery(new).await?;
+        let clients = try_join(clients, self.dice.fork(self.backup()));
+        let work = async { self.bounded("the clients' work", extra, clients).await? };
+        let ((_, backup), ()) = try_join(work, self.dice.fork(self.faults_and_progress())).await?;
+        self.dice.fork(self.check_all_free()).await?;
+        self.dice.fork(self.check_rivals(backup.is_some())).await?;
+        self.dice.fork(self.check_recovery(new)).await?;
         if let Some(keys) = backup {
             return self.bounded("the restore", 0, self.check_restore(keys)).await?;
         }
@@ -224,8 +213,25 @@ impl Run {
         }
     }
 
+    async fn check_rivals(&self, has_backup: bool) -> Checked {
+        let [locks, busy_key, sets] = [50, 300, 100].map(|per_mille| self.chance(per_mille));
+        if locks && !has_backup {
+            self.dice.fork(self.check_lock_rivals()).await?;
+        }
+        if self.scenario.lasting.is_none() {
+            if busy_key {
+                self.dice.fork(self.check_busy_key()).await?;
+            }
+            self.check_counter().await?;
+            if sets && !has_backup {
+                self.check_set_rivals().await?;
+            }
+        }
+        Ok(())
+    }
+
     async fn faults_and_progress(self: &Rc<Self>) -> Checked {
-        self.transient_faults().await;
+        self.dice.fork(self.transient_faults()).await;
         if self.scenario.is_lossy {
             self.pause(3 * SECOND).await;
             self.conditions().is_lossy = false;
@@ -235,8 +241,16 @@ impl Run {
             self.heal();
             return Ok(());
         };
-        self.lasting_faults(lasting).await?;
+        self.dice.fork(self.lasting_faults(lasting)).await?;
         self.check_progress().await
+    }
+
+    /// Runs clients concurrently, each with its own random stream.
+    fn clients<'a, T: 'a>(
+        &self,
+        clients: impl IntoIterator<Item = impl Future<Output = Checked<T>> + 'a>,
+    ) -> TryJoinAll<LocalBoxFuture<'a, Checked<T>>> {
+        try_join_all(clients.into_iter().map(|client| self.dice.fork(client)))
     }
 
     /// Spawns a task that need not finish.
@@ -266,15 +280,15 @@ impl Run {
     }
 
     fn chance(&self, per_mille: u64) -> bool {
-        self.dice.borrow_mut().chance(per_mille)
+        self.dice.current().chance(per_mille)
     }
 
     fn below(&self, n: u64) -> u64 {
-        self.dice.borrow_mut().below(n)
+        self.dice.current().below(n)
     }
 
     fn pick<T: Copy>(&self, of: &[T]) -> T {
-        of[self.dice.borrow_mut().index(of.len())]
+        of[self.dice.current().index(of.len())]
     }
 
     /// A node that will either serve or die. One that stayed half connected could rightly keep a lock for ever.

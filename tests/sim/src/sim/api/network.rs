@@ -12,7 +12,7 @@ use super::scenario::{Delays, MS, Scenario};
 use crate::previous;
 use crate::sim::disk::is_bootstrap;
 use crate::sim::paths::Taken;
-use paxoskv_support::dice::Dice;
+use paxoskv_support::dice::{Dice, Stream, Streams};
 use paxoskv_support::virtual_time::VirtualTimer;
 
 /// The share of frames that a lossy link drops, in thousandths.
@@ -50,7 +50,7 @@ type Matcher = dyn Fn(usize, &Message) -> bool + Send;
 
 pub(super) struct Conditions {
     clock: VirtualTimer,
-    dice: Dice,
+    pub(super) dice: Streams,
     pub(super) delays: Delays,
     regions: Option<usize>,
     /// The nodes that run the previous release.
@@ -71,10 +71,10 @@ pub(super) struct Conditions {
 }
 
 impl Conditions {
-    pub(super) fn new(scenario: &Scenario, clock: VirtualTimer, dice: Dice, trace: bool) -> Self {
+    pub(super) fn new(scenario: &Scenario, clock: VirtualTimer, seed: u64, trace: bool) -> Self {
         Self {
             clock,
-            dice,
+            dice: Streams::new(seed),
             delays: scenario.delays,
             regions: scenario.regions,
             older: scenario.nodes().filter(|_| scenario.has_upgrade).collect(),
@@ -108,7 +108,8 @@ impl Conditions {
                 let is_inspected = self.trace || self.trap.is_some() || !self.is_bootstrapped;
                 (
                     *link,
-                    is_inspected && self.inspect(from, to, bytes) || self.is_lossy && self.dice.chance(LOSS),
+                    is_inspected && self.inspect(from, to, bytes)
+                        || self.is_lossy && self.dice.of(Stream::Link(from, to)).chance(LOSS),
                 )
             }
             Event::Down { link, .. } => (*link, false),
@@ -122,8 +123,8 @@ impl Conditions {
     }
 
     /// Whether the next frame of a link overtakes the one that has just arrived.
-    pub(super) fn reorders(&mut self) -> bool {
-        self.is_lossy && self.dice.chance(REORDERING)
+    pub(super) fn reorders(&self, dice: &mut Dice) -> bool {
+        self.is_lossy && dice.chance(REORDERING)
     }
 
     fn translate(&mut self, ends: [usize; 2], frame: &[u8]) -> Vec<u8> {
@@ -170,11 +171,15 @@ impl Conditions {
     }
 
     fn delay(&mut self, from: usize, to: usize) -> u64 {
-        let lag = if self.faults.contains(&Fault::Lagging(from)) { self.dice.below(500 * MS) } else { 0 };
+        let lag = if self.faults.contains(&Fault::Lagging(from)) {
+            self.dice.of(Stream::Link(from, to)).below(500 * MS)
+        } else {
+            0
+        };
         let is_distant = [from, to].iter().any(|node| self.faults.contains(&Fault::Distant(*node)));
         let lag = lag + if is_distant { 75 * MS } else { 0 };
         let lag = lag + if self.faults.contains(&Fault::Slower(from, to)) { 20 * MS } else { 0 };
-        let delay = self.jittered(self.delays.link);
+        let delay = self.jittered(Stream::Link(from, to), self.delays.link);
         lag + match self.regions {
             Some(regions) if from % regions == to % regions => delay / 16,
             Some(_) => delay.max(self.delays.link * 3 / 4),
@@ -183,7 +188,29 @@ impl Conditions {
     }
 
     /// Short delays vary widely, which reorders events. Long ones stay long, so that no retry succeeds by luck.
-    pub(super) fn jittered(&mut self, longest: u64) -> u64 {
-        longest - if self.has_jitter { self.dice.below(longest.min(20 * MS + longest / 10)) } else { 0 }
+    pub(super) fn jittered(&mut self, stream: Stream, longest: u64) -> u64 {
+        longest
+            - if self.has_jitter {
+                self.dice.of(stream).below(longest.min(20 * MS + longest / 10))
+            } else {
+                0
+            }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Conditions, MS, Scenario, Stream, VirtualTimer};
+
+    #[test]
+    fn more_frames_do_not_change_other_links_or_disks() {
+        let times = |frames| {
+            let mut conditions = Conditions::new(&Scenario::quiet(3), VirtualTimer::default(), 0, false);
+            for _ in 0..frames {
+                conditions.delay(1, 2);
+            }
+            [conditions.delay(2, 1), conditions.delay(1, 3), conditions.jittered(Stream::Disk(1), MS)]
+        };
+        assert_eq!(times(0), times(10));
     }
 }

@@ -15,6 +15,7 @@ use paxoskv_core::{Cluster, Transport};
 
 use super::Run;
 use super::network::Fault;
+use paxoskv_support::dice::{Dice, Stream};
 use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer, WriteTime, needs_sync};
 
 pub(super) struct Node {
@@ -42,7 +43,8 @@ impl Run {
     pub(super) fn start(self: &Rc<Self>, node: usize) {
         if !self.is_up(node) {
             let store = self.nodes.borrow().get(&node).map(|node| node.store.clone());
-            self.start_with(node, store.filter(|_| node > 0 || self.chance(500)).unwrap_or_default());
+            let keeps_store = node > 0 || self.conditions().dice.of(Stream::Host(node)).chance(500);
+            self.start_with(node, store.filter(|_| keeps_store).unwrap_or_default());
         }
     }
 
@@ -57,7 +59,7 @@ impl Run {
             .transport(ports.clone())
             .timer(self.clock.clone())
             .settings(self.scenario.settings())
-            .entropy(self.dice.borrow_mut().bytes());
+            .entropy(self.conditions().dice.of(Stream::Host(node)).bytes());
         if (1..=self.scenario.seats).contains(&node) {
             builder = builder.seat(node as u8).cluster_size(self.scenario.seats as u8);
         }
@@ -90,8 +92,8 @@ impl Run {
 
 struct Endpoint {
     transport: MemoryTransport,
-    /// The links that are up, each with the frame that waits to be overtaken.
-    links: BTreeMap<LinkId, Option<Event>>,
+    /// The links that are up, each with the frame that waits to be overtaken, and the stream that decides that.
+    links: BTreeMap<LinkId, (Option<Event>, Dice)>,
     /// The next event, if it is such a frame.
     overtaken: Option<Event>,
 }
@@ -135,20 +137,23 @@ impl Transport for Ports {
         if let Some(frame) = overtaken.take() {
             return Poll::Ready(frame);
         }
+        let new_link =
+            || (None, self.run.conditions().dice.of(Stream::Other("reordering", self.node)).fork());
         loop {
             let event = ready!(transport.poll_event(cx));
             match &event {
                 Event::Frame { bytes, .. } if bytes.is_empty() => continue,
-                Event::Frame { link, .. } => match links.entry(*link).or_default() {
-                    held @ None if self.run.conditions().reorders() => {
+                Event::Frame { link, .. } => {
+                    let (held, dice) = links.entry(*link).or_insert_with(new_link);
+                    if held.is_none() && self.run.conditions().reorders(dice) {
                         *held = Some(event);
                         continue;
                     }
-                    held => *overtaken = held.take(),
-                },
-                Event::Up { link, .. } => drop(links.insert(*link, None)),
+                    *overtaken = held.take();
+                }
+                Event::Up { link, .. } => drop(links.insert(*link, new_link())),
                 Event::Down { link, .. } => {
-                    *overtaken = links.remove(link).flatten();
+                    *overtaken = links.remove(link).and_then(|(held, _)| held);
                     // Without a backoff, more of the schedule is spent on recovery than on waiting for it.
                     transport.redial();
                 }
@@ -167,7 +172,7 @@ impl WriteTime for Ports {
     async fn wait(&mut self, timer: &VirtualTimer, batch: &Batch) {
         if needs_sync(batch) {
             let longest = self.run.conditions().delays.sync;
-            let time = self.run.conditions().jittered(longest);
+            let time = self.run.conditions().jittered(Stream::Disk(self.node), longest);
             timer.sleep_micros(time).await;
             poll_fn(|cx| self.poll_healed(cx, Fault::HungDisk(self.node))).await;
         }

@@ -4,7 +4,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::future::try_join_all;
 use paxoskv_core::recipes::Holding;
 use paxoskv_core::{Cluster, Error, SessionState, Timer};
 
@@ -45,8 +44,8 @@ impl Run {
             self.check_renewal().boxed_local(),
             self.check_dead_holder().boxed_local(),
         ];
-        let chosen = [(); 2].map(|()| checks.remove(self.dice.borrow_mut().index(checks.len())));
-        try_join_all(chosen).await.map(drop)
+        let chosen = [(); 2].map(|()| checks.remove(self.dice.current().index(checks.len())));
+        self.clients(chosen).await.map(drop)
     }
 
     pub(super) async fn succeeds<T>(
@@ -151,7 +150,7 @@ impl Run {
             }
             Ok(())
         });
-        try_join_all(checks).await.map(drop)
+        self.clients(checks).await.map(drop)
     }
 }
 

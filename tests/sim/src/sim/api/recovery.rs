@@ -66,7 +66,7 @@ impl Run {
             }
             Ok(())
         });
-        try_join_all(clients).await?;
+        self.clients(clients).await?;
         self.conditions().delays = self.scenario.delays;
         self.clock.sleep_micros(2 * sync).await;
         self.until_linked().await
@@ -105,14 +105,14 @@ impl Run {
                 }
             };
             write(writer).await?;
-            let writers = try_join_all([writer, self.pick(&[writer, second])].map(async |node| -> Checked {
+            let writers = self.clients([writer, self.pick(&[writer, second])].map(async |node| -> Checked {
                 for _ in 0..3 {
                     self.pause(4 * phase).await;
                     write(node).await?;
                 }
                 Ok(())
             }));
-            select(pin!(writers), pin!(self.keep_ending(eraser, key))).await.factor_first().0?;
+            select(pin!(writers), self.dice.fork(self.keep_ending(eraser, key))).await.factor_first().0?;
         }
         self.conditions().faults.remove(&slower);
         Ok(())

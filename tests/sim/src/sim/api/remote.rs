@@ -100,7 +100,7 @@ impl Run {
         self.oracle().renewed(id, sent, ttl)?;
         let (is_bare, next_request) = (held.is_empty(), held.is_empty().then_some(0));
         let client = Client { id, ttl, is_blocked: Rc::default(), is_bare, next_request, held };
-        self.background(self.clone().keep_renewing(id, ttl, client.is_blocked.clone()));
+        self.background(self.dice.fork(self.clone().keep_renewing(id, ttl, client.is_blocked.clone())));
         Ok(Some(client))
     }
 
@@ -143,7 +143,9 @@ impl Run {
         let (run, id, ttl) = (self.clone(), client.id, client.ttl);
         let request = Request::waiting(self.pick(&self.scenario.targets));
         let within = Within::Given(id, None, Renewer::Node);
-        self.background(async move { run.delegate(run.any_node(), request, within, ttl).await.map(drop) });
+        self.background(
+            self.dice.fork(async move { run.delegate(run.any_node(), request, within, ttl).await.map(drop) }),
+        );
     }
 
     async fn request_in_session(&self, client: &mut Client, holds_any: bool) -> Checked {
@@ -196,7 +198,7 @@ impl Run {
     }
 
     async fn release_any(&self, client: &mut Client) -> Checked {
-        let held = client.held.remove(self.dice.borrow_mut().index(client.held.len()));
+        let held = client.held.remove(self.dice.current().index(client.held.len()));
         let was_certain = self.oracle().is_certain(held.number);
         self.oracle().give_up(held.number);
         let was_found = if self.chance(600) {

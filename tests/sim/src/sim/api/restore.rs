@@ -32,8 +32,7 @@ impl Run {
         sessions.iter().for_each(|id| self.oracle().closing(*id));
         let mut store = MemoryStorage::new();
         let opening = store.open().await.map_err(|error| error.to_string())?.opening;
-        let puts =
-            new_store_at("simulated", self.dice.borrow_mut().bytes(), self.clock.unix(), keys).collect();
+        let puts = new_store_at("simulated", self.dice.current().bytes(), self.clock.unix(), keys).collect();
         store.apply(Batch { opening, puts, removes: Vec::new() }).await.map_err(|error| error.to_string())?;
         self.start_with(1, store);
         for target in &self.scenario.targets {

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use futures::future::{try_join_all, try_join3};
+use futures::future::try_join3;
 
 use super::embedded::{Request, Tenure};
 use super::oracle::Target;
@@ -17,7 +17,7 @@ impl Run {
     pub(super) async fn rolling_upgrade(self: &Rc<Self>) -> Checked {
         let mut older: Vec<usize> = self.scenario.nodes().collect();
         while !older.is_empty() {
-            let node = older.remove(self.dice.borrow_mut().index(older.len()));
+            let node = older.remove(self.dice.current().index(older.len()));
             self.compete_during(self.upgrade(node)).await?;
         }
         self.compete_during(self.check_counter()).await
@@ -38,16 +38,18 @@ impl Run {
 
     async fn compete_during(&self, step: impl Future<Output = Checked>) -> Checked {
         let [shared, other, third] = [(); 3].map(|()| self.any_node());
-        let updates = try_join_all([shared, shared, shared, other].map(async |node| -> Checked {
+        let updates = self.clients([shared, shared, shared, other].map(async |node| -> Checked {
             self.increment(node).await?;
             self.set(node).await.map(drop)
         }));
-        let locks = try_join_all([shared, other, third].map(async |node| -> Checked {
+        let locks = self.clients([shared, other, third].map(async |node| -> Checked {
             let request = Request::waiting(Target::Lock("a"));
             let _guard = self.acquire(&self.at(node), request, Tenure::Connection).await?;
             self.pause(4 * self.scenario.phase()).await;
             Ok(())
         }));
-        self.bounded("the work during an upgrade", RESENDS, try_join3(updates, locks, step)).await?.map(drop)
+        self.bounded("the work during an upgrade", RESENDS, try_join3(updates, locks, self.dice.fork(step)))
+            .await?
+            .map(drop)
     }
 }

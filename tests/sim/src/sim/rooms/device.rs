@@ -1,6 +1,6 @@
 //! A device and its tab: the counterpart of `web/js/webrtc/seating.js`.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, RefCell, RefMut};
 use std::future::poll_fn;
 use std::pin::pin;
 use std::rc::Rc;
@@ -16,7 +16,7 @@ use paxoskv_core::room::{Action, Host, Millis, Policy, Seating};
 use paxoskv_core::storage::Batch;
 use paxoskv_core::{Cluster, Error, Settings, Statuses, Transport};
 
-use paxoskv_support::dice::Dice;
+use paxoskv_support::dice::{Dice, Stream, Streams};
 use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer};
 
 /// The number of each device that does not vote.
@@ -27,7 +27,7 @@ pub(super) struct World {
     pub(super) clock: VirtualTimer,
     pub(super) network: Network,
     pub(super) spawner: LocalSpawner,
-    pub(super) dice: RefCell<Dice>,
+    pub(super) dice: RefCell<Streams>,
     pub(super) policy: Policy,
     /// The linked nodes' addresses, and whether each has a store. This takes the place of signalling.
     pub(super) nodes: RefCell<Vec<(String, bool)>>,
@@ -39,8 +39,12 @@ impl World {
         self.clock.micros() / 1_000
     }
 
-    pub(super) fn between(&self, low: u64, high: u64) -> u64 {
-        self.dice.borrow_mut().between(low, high)
+    pub(super) fn dice(&self, stream: Stream) -> RefMut<'_, Dice> {
+        RefMut::map(self.dice.borrow_mut(), |dice| dice.of(stream))
+    }
+
+    pub(super) fn between(&self, stream: Stream, low: u64, high: u64) -> u64 {
+        self.dice(stream).between(low, high)
     }
 
     pub(super) async fn sleep(&self, time: Millis) {
@@ -163,7 +167,7 @@ impl Device {
 
     fn start(self: &Rc<Self>, action: Action, creates: bool) -> Node {
         let (world, has_store) = (self.world.clone(), action != Action::Observe);
-        let address = format!("{}/{}", self.number, world.between(0, 1 << 60));
+        let address = format!("{}/{}", self.number, world.between(Stream::Host(self.number), 0, 1 << 60));
         let mut transport = world.network.endpoint(&address);
         if creates || action != Action::Inspect {
             let mut nodes = world.nodes.borrow_mut();
@@ -172,14 +176,14 @@ impl Device {
             nodes.push((address.clone(), has_store));
         }
         let inner = if has_store { self.store.borrow().clone() } else { MemoryStorage::new() };
-        let (timer, shared) = (world.clock.clone(), world.clone());
-        let write = move |_: &Batch| Duration::from_millis(shared.between(1, 10));
+        let (timer, mut disk) = (world.clock.clone(), world.dice(Stream::Disk(self.number)).fork());
+        let write = move |_: &Batch| Duration::from_millis(disk.between(1, 10));
         let builder = Cluster::builder("room")
             .storage(SlowStorage { inner, timer, write })
             .transport(transport)
             .timer(world.clock.clone())
             .settings(settings())
-            .entropy(world.dice.borrow_mut().bytes());
+            .entropy(world.dice(Stream::Host(self.number)).bytes());
         let builder = match action {
             _ if creates => builder.seat(1).cluster_size(1),
             Action::Start(seat) => builder.seat(seat.get()).spare(),
@@ -229,7 +233,13 @@ impl Device {
                 Ok(Action::Finish) => return,
                 Ok(Action::Stop) | Err(_) => {}
                 Ok(action) => {
-                    world.sleep(world.between(5, if action == Action::Inspect { 30 } else { 300 })).await;
+                    world
+                        .sleep(world.between(
+                            Stream::Host(self.number),
+                            5,
+                            if action == Action::Inspect { 30 } else { 300 },
+                        ))
+                        .await;
                     node = Some(self.start(action, false));
                 }
             }

@@ -21,7 +21,8 @@ use paxoskv_core::room::{Millis, Policy};
 use paxoskv_core::{Cluster, Status};
 
 use device::{Device, SPECTATOR, Tab, World};
-use paxoskv_support::dice::Dice;
+use paxoskv_support::dice::Stream::{Client, FaultPlan};
+use paxoskv_support::dice::{Dice, Streams};
 use paxoskv_support::virtual_time;
 
 const EVENTS: usize = 10;
@@ -101,7 +102,15 @@ pub fn run(seed: u64) -> Result<u64, String> {
     let replace_after = Some(if seed & 4 == 0 { REPLACE_AFTER } else { SHRINK_AFTER });
     let policy =
         Policy { replace_after, shrink_after: Some(SHRINK_AFTER), shrink: seed & 1 == 1, heartbeat: 500 };
-    let world = Rc::new(World { clock, network, spawner, dice: RefCell::new(dice), policy, nodes, log });
+    let world = Rc::new(World {
+        clock,
+        network,
+        spawner,
+        dice: RefCell::new(Streams::new(seed)),
+        policy,
+        nodes,
+        log,
+    });
     let play = time.begin(Room::new(&world).play(seed & 2 == 2));
     time.pass_until(Duration::from_millis(10 * EVENTUALLY), || play.is_done());
     let outcome = if play.is_done() { play.take() } else { Err("the run hangs".into()) };
@@ -121,7 +130,7 @@ struct Counter {
 
 impl Counter {
     /// Returns only if the counter is wrong.
-    async fn count(self: Rc<Self>, world: Rc<World>, cluster: Cluster) -> String {
+    async fn count(self: Rc<Self>, world: Rc<World>, cluster: Cluster, mut dice: Dice) -> String {
         loop {
             let (start, number) = (world.now(), self.started.get() + 1);
             self.started.set(number);
@@ -133,7 +142,7 @@ impl Counter {
                 other => return format!("increment {number} returned {other:?}"),
             }
             self.longest_write.set(self.longest_write.get().max(world.now() - start));
-            world.sleep(world.between(0, 1_500)).await;
+            world.sleep(dice.between(0, 1_500)).await;
         }
     }
 }
@@ -155,8 +164,12 @@ impl Room {
         let present = vec![Device::new(world, 1, true).open(true)];
         let writers = [(); 2].map(|()| Device::new(world, SPECTATOR, false).open(false));
         let counter = Rc::<Counter>::default();
-        let count =
-            |tab: &Tab| counter.clone().count(world.clone(), tab.observer.cluster.clone()).boxed_local();
+        let count = |tab: &Tab| {
+            counter
+                .clone()
+                .count(world.clone(), tab.observer.cluster.clone(), world.dice(Client(SPECTATOR)).fork())
+                .boxed_local()
+        };
         let counting = spawn(world, select_all(writers.each_ref().map(count)).map(|(wrong, ..)| wrong));
         let (away, pending) = Default::default();
         Self { world: world.clone(), present, away, pending, devices: 1, writers, counter, counting }
@@ -165,13 +178,13 @@ impl Room {
     async fn play(mut self, is_chaotic: bool) -> Result<u64, String> {
         use Event::{Close, Join, Kill, Leave, Reload, Sleep};
         self.settle(EVENTUALLY).await?;
-        (0..self.world.between(0, 4)).for_each(|_| self.join());
+        (0..self.world.between(FaultPlan, 0, 4)).for_each(|_| self.join());
         let mut status = self.settle(EVENTUALLY).await?;
         for _ in 0..EVENTS {
-            let event = match self.world.between(0, 12) {
+            let event = match self.world.between(FaultPlan, 0, 12) {
                 0..3 => Join,
-                3..7 => self.world.dice.borrow_mut().one_of(RACES),
-                _ => self.world.dice.borrow_mut().one_of([Leave, Leave, Close, Kill, Reload, Sleep]),
+                3..7 => self.world.dice(FaultPlan).one_of(RACES),
+                _ => self.world.dice(FaultPlan).one_of([Leave, Leave, Close, Kill, Reload, Sleep]),
             };
             if is_chaotic {
                 self.disturb(event).await;
@@ -195,16 +208,16 @@ impl Room {
     async fn disband(self) -> Result<(), String> {
         let Self { world, mut present, writers, counting, .. } = self;
         drop(counting);
-        let _spectators = (world.between(0, 1) == 0).then_some(writers);
+        let _spectators = (world.between(FaultPlan, 0, 1) == 0).then_some(writers);
         world.sleep(30_000).await; // Until closed tabs are no longer expected back.
         // A device that leaves while a shrink empties its store cannot announce it, and so may be reloading.
-        let (pause, limit) = world.dice.borrow_mut().one_of([
+        let (pause, limit) = world.dice(FaultPlan).one_of([
             (0, MAX_UNSURE_LEAVE),
             (500, MAX_UNSURE_LEAVE),
             (3_000, MAX_LAST_LEAVE),
         ]);
         loop {
-            let tab = present.remove(world.between(1, present.len() as u64) as usize - 1);
+            let tab = present.remove(world.between(FaultPlan, 1, present.len() as u64) as usize - 1);
             let (device, start) = (tab.device.clone(), world.now());
             world.log(format_args!("Leave {} for good", device.number));
             tab.leave().await;
@@ -221,7 +234,7 @@ impl Room {
 
     /// Opens the room on a new device, or on one that was there before.
     fn join(&mut self) {
-        let device = self.away.pop_if(|_| self.world.between(0, 1) == 0).unwrap_or_else(|| {
+        let device = self.away.pop_if(|_| self.world.between(FaultPlan, 0, 1) == 0).unwrap_or_else(|| {
             self.devices += 1;
             Device::new(&self.world, self.devices, true)
         });
@@ -232,11 +245,13 @@ impl Room {
     /// Starts an event on one device. The future resolves when it is over, to the device if that is away.
     fn start(&mut self, event: Event) -> impl Future<Output = Option<Rc<Device>>> + use<> {
         let last = self.present.len() - 1;
-        let index = if event == Event::Visit { last } else { self.world.between(0, last as u64) as usize };
+        let index =
+            if event == Event::Visit { last } else { self.world.between(FaultPlan, 0, last as u64) as usize };
         let (world, device) = (self.world.clone(), self.present[index].device.clone());
         world.log(format_args!("{event:?} {}", device.number));
         device.set_asleep(matches!(event, Event::Sleep | Event::SleepAndLeave));
         let tab = (event != Event::Sleep).then(|| self.present.remove(index));
+        let mut dice = world.dice(FaultPlan).fork();
         async move {
             match (event, tab) {
                 (Event::Close | Event::Reload, tab) => drop(tab),
@@ -245,14 +260,14 @@ impl Room {
                     world.sleep(100).then(|()| device.open(false).leave()).await;
                 }
                 (Event::SleepAndLeave, Some(tab)) => {
-                    world.sleep(world.between(500, 14_000)).await;
+                    world.sleep(dice.between(500, 14_000)).await;
                     device.set_asleep(false);
                     tab.leave().await;
                 }
                 (Event::Kill, Some(tab)) => tab.kill(),
-                (_, Some(tab)) => world.sleep(world.between(0, 100)).then(|()| tab.leave()).await,
+                (_, Some(tab)) => world.sleep(dice.between(0, 100)).then(|()| tab.leave()).await,
                 (_, None) => {
-                    world.sleep(world.between(500, 14_000)).await;
+                    world.sleep(dice.between(500, 14_000)).await;
                     device.set_asleep(false);
                     return None;
                 }
@@ -264,7 +279,7 @@ impl Room {
     async fn perform(&mut self, event: Event) {
         if event == Event::Visit {
             (0..2).for_each(|_| self.join());
-            self.world.sleep(self.world.between(0, 1_500)).await;
+            self.world.sleep(self.world.between(FaultPlan, 0, 1_500)).await;
         }
         let gone = match event {
             Event::Join => return self.join(),
@@ -296,7 +311,7 @@ impl Room {
 
     async fn close_after_slow_reload(&mut self) {
         let Some(device) = self.start(Event::Reload).await else { return };
-        self.world.sleep(self.world.between(4_000, 9_000)).await;
+        self.world.sleep(self.world.between(FaultPlan, 4_000, 9_000)).await;
         let tab = device.open(false);
         tab.arrive().await;
         let closed = self.start(Event::Close).await;
@@ -305,7 +320,7 @@ impl Room {
     }
 
     async fn reopen(&mut self, device: Option<Rc<Device>>) {
-        self.world.sleep(self.world.between(100, 3_500)).await;
+        self.world.sleep(self.world.between(FaultPlan, 100, 3_500)).await;
         self.present.extend(device.map(|device| device.open(false)));
     }
 
@@ -323,8 +338,8 @@ impl Room {
             }
             _ => self.perform(event).await,
         }
-        let longest = self.world.dice.borrow_mut().one_of([100, 1_000, 7_000]);
-        self.world.sleep(self.world.between(0, longest)).await;
+        let longest = self.world.dice(FaultPlan).one_of([100, 1_000, 7_000]);
+        self.world.sleep(self.world.between(FaultPlan, 0, longest)).await;
     }
 
     /// Performs an event if the room must survive it, and otherwise lets a device join.

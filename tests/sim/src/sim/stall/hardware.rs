@@ -9,7 +9,7 @@ use paxoskv_core::Timer;
 use paxoskv_core::transport::Event;
 
 use super::scenario::{Fault, Scenario, Scope};
-use paxoskv_support::dice::Dice;
+use paxoskv_support::dice::{Dice, Stream, Streams};
 use paxoskv_support::virtual_time::VirtualTimer;
 
 /// The CPU time of a received frame, in addition to [`NANOS_PER_BYTE`].
@@ -28,7 +28,7 @@ const SLOW_SYNC: Duration = Duration::from_millis(200);
 pub(super) struct Hardware {
     scenario: Scenario,
     clock: VirtualTimer,
-    dice: Dice,
+    dice: Streams,
     pub(super) fault_time: Range<Duration>,
     /// When each host's CPU will have handled all that was sent to it.
     busy_until: BTreeMap<usize, Duration>,
@@ -39,7 +39,7 @@ pub(super) struct Shared(Arc<Mutex<Hardware>>);
 
 impl Shared {
     pub(super) fn new(scenario: Scenario, clock: VirtualTimer) -> Self {
-        let (dice, (fault_time, busy_until)) = (Dice::new(scenario.seed), Default::default());
+        let (dice, (fault_time, busy_until)) = (Streams::new(scenario.seed), Default::default());
         Self(Arc::new(Mutex::new(Hardware { scenario, clock, dice, fault_time, busy_until })))
     }
 
@@ -77,20 +77,22 @@ impl Hardware {
             return self.fault_time.end - now;
         }
         let bytes = if let Event::Frame { bytes, .. } = event { bytes.len() as u64 } else { 0 };
-        let cost = FRAME_COST + Duration::from_nanos(bytes * NANOS_PER_BYTE) + self.hiccup(1);
+        let dice = self.dice.of(Stream::Link(from, to));
+        let cost = FRAME_COST + Duration::from_nanos(bytes * NANOS_PER_BYTE) + hiccup(dice, 1);
         let busy_until = self.busy_until.entry(to).or_default();
         *busy_until = now.max(*busy_until) + cost;
-        *busy_until - now + Duration::from_micros(self.dice.below(JITTER))
-    }
-
-    fn hiccup(&mut self, per_mille: u64) -> Duration {
-        Duration::from_micros(if self.dice.chance(per_mille) { self.dice.below(HICCUP) } else { 0 })
+        *busy_until - now + Duration::from_micros(dice.below(JITTER))
     }
 
     pub(super) fn sync_time(&mut self, host: usize) -> Duration {
         if self.fault_of(host) == Some(Fault::SlowDisk) {
             return SLOW_SYNC;
         }
-        self.scenario.sync * self.dice.one_of([4, 5, 6]) / 4 + self.hiccup(5)
+        let dice = self.dice.of(Stream::Disk(host));
+        self.scenario.sync * dice.one_of([4, 5, 6]) / 4 + hiccup(dice, 5)
     }
+}
+
+fn hiccup(dice: &mut Dice, per_mille: u64) -> Duration {
+    Duration::from_micros(if dice.chance(per_mille) { dice.below(HICCUP) } else { 0 })
 }

@@ -14,7 +14,7 @@ use paxoskv_core::storage::{Batch, Loaded, StorageError};
 use paxoskv_core::{Cluster, Opening, Settings, Storage};
 
 use crate::sim::disk::ended_page;
-use paxoskv_support::dice::Dice;
+use paxoskv_support::dice::{Dice, Stream, Streams};
 use paxoskv_support::virtual_time::World;
 
 pub(super) const SPARE: u8 = 4;
@@ -24,7 +24,7 @@ const RECORD: usize = 150;
 
 pub(super) struct Fleet {
     pub(super) world: World,
-    pub(super) dice: Dice,
+    pub(super) dice: Streams,
     /// The one-way delay of all links, in microseconds.
     pub(super) delay: u64,
     /// Whether clients start no further rounds.
@@ -41,7 +41,14 @@ impl Fleet {
         let mut world = World::with_delay(Duration::from_micros(delay));
         let keep_names_for = Duration::from_secs(dice.between(3, 5));
         world.settings = Settings { keep_names: 10, keep_names_for, ..Settings::default() };
-        Self { world, dice, delay, is_idle: Rc::default(), round: Rc::default(), nodes: BTreeMap::new() }
+        Self {
+            world,
+            dice: Streams::new(seed),
+            delay,
+            is_idle: Rc::default(),
+            round: Rc::default(),
+            nodes: BTreeMap::new(),
+        }
     }
 
     pub(super) fn spawn(&self, task: impl Future + 'static) {
@@ -57,7 +64,11 @@ impl Fleet {
     pub(super) fn start(&mut self, node: u8) -> Cluster {
         self.crash(node);
         let store = Store::default();
-        let builder = self.world.node(&node.to_string()).storage(store.clone()).entropy(self.dice.bytes());
+        let builder = self
+            .world
+            .node(&node.to_string())
+            .storage(store.clone())
+            .entropy(self.dice.of(Stream::Host(node.into())).bytes());
         let builder = builder.dial((1..SPARE).map(|seat| seat.to_string()));
         let builder = match node {
             ..SPARE => builder.seat(node),

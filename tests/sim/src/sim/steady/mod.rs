@@ -20,6 +20,7 @@ use paxoskv_core::{Cluster, Timer};
 use super::Report;
 use super::times::{SETTLING, Times};
 use fleet::{Fleet, SPARE};
+use paxoskv_support::dice::Stream;
 use work::{KINDS, SECOND, SKIPS_NAMES, VISITORS_KINDS, work};
 
 const OBSERVER: u8 = 5;
@@ -55,8 +56,10 @@ struct Period {
 pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
     let base = thread_metrics().allocated_bytes;
     let (mut fleet, rounds) = (Fleet::new(seed), Rc::default());
-    let (fault, seat) =
-        ([Fault::Away, Fault::None, Fault::Down][(seed % 3) as usize], fleet.dice.one_of([1, 2, 3]));
+    let (fault, seat) = (
+        [Fault::Away, Fault::None, Fault::Down][(seed % 3) as usize],
+        fleet.dice.of(Stream::FaultPlan).one_of([1, 2, 3]),
+    );
     let nodes: Vec<Cluster> = (1..=OBSERVER).map(|node| fleet.start(node)).collect();
     fleet.pass(4 * SECOND);
     // Tables keep their capacity, so this burst keeps them from doubling later. Their records are counted instead.
@@ -191,7 +194,7 @@ fn load(fleet: &Fleet, cluster: &Cluster, node: u8, rounds: &Rc<Cell<[u32; KINDS
 
 /// The same work by a new observer, which then leaves or is killed by the next.
 fn visit(fleet: &mut Fleet, kind: u32) {
-    let (visitor, leaves) = (fleet.start(VISITOR), fleet.dice.chance(500));
+    let (visitor, leaves) = (fleet.start(VISITOR), fleet.dice.of(Stream::Client(VISITOR.into())).chance(500));
     let name = format!("visitor/{:09}", fleet.world.timer.micros());
     fleet.spawn(async move {
         if work(&visitor, kind, &name).await.is_ok() && leaves {

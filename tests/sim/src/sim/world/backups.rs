@@ -11,6 +11,7 @@ use paxoskv_core::{CallId, Entry, Generation, KeyId, Moment, Opening, Register, 
 
 use super::{Event, World};
 use crate::sim::oracle::Ledger;
+use paxoskv_support::dice::Stream;
 
 /// No backup is made for as long as a quorum cannot pause.
 const TIMEOUT: Duration = Duration::from_secs(6);
@@ -64,7 +65,7 @@ impl World {
             return Ok(());
         };
         // These stores fit on one page, so a reader asks for a part of it again.
-        if keys.len() > 1 && self.dice.chance(600) {
+        if keys.len() > 1 && self.dice.of(Stream::Other("backup", host)).chance(600) {
             keys.truncate(keys.len() / 2);
             more = true;
         }
@@ -73,7 +74,7 @@ impl World {
             let (call, start) = (self.clients.next_call(), self.hosts[host].start);
             self.backups.0.insert(call, Reading { number: Some(number), ..reading });
             // Keys change between the pages of a slow reader.
-            let delay = self.dice.one_of([100, 20_000, 300_000]);
+            let delay = self.dice.of(Stream::Other("backup", host)).one_of([100, 20_000, 300_000]);
             self.after(delay, Event::ReadBackup { host, start, call });
             return Ok(());
         }
@@ -84,7 +85,7 @@ impl World {
             let difference = difference(ledger, &keys, asked).unwrap_or_default();
             return Err(format!("a backup is the state of no single moment; at its request, {difference}"));
         }
-        check_restore(ledger, &keys, self.dice.bytes())
+        check_restore(ledger, &keys, self.dice.of(Stream::Other("backup", host)).bytes())
     }
 }
 

@@ -8,10 +8,11 @@ use paxoskv_core::{CallId, Lease};
 
 use super::history::{id, request};
 use super::{Event, World};
+use paxoskv_support::dice::Stream;
 use paxoskv_support::linear::Kind;
 
 impl World {
-    /// Asks something at a host.
+    /// Makes a call at a host.
     pub(super) fn call(
         &mut self,
         host: usize,
@@ -25,16 +26,17 @@ impl World {
     /// Makes a client's call. While faults last, the client may give it a short timeout or cancel it.
     pub(super) fn submit(
         &mut self,
+        stream: Stream,
         host: usize,
         call: CallId,
         op: Op,
         mut timeout: Option<Duration>,
     ) -> Result<(), String> {
-        let longest = self.dice.one_of([1_000, 10_000, 100_000]);
-        if self.faulty && self.dice.chance(self.plan.swarm.short_timeout) {
-            timeout = Some(Duration::from_micros(self.dice.between(1, longest)));
-        } else if self.faulty && self.dice.chance(self.plan.swarm.cancel) {
-            let (start, at) = (self.hosts[host].start, self.dice.below(5 * longest));
+        let longest = self.dice.of(stream).one_of([1_000, 10_000, 100_000]);
+        if self.faulty && self.dice.of(stream).chance(self.plan.swarm.short_timeout) {
+            timeout = Some(Duration::from_micros(self.dice.of(stream).between(1, longest)));
+        } else if self.faulty && self.dice.of(stream).chance(self.plan.swarm.cancel) {
+            let (start, at) = (self.hosts[host].start, self.dice.of(stream).below(5 * longest));
             self.after(at, Event::Cancel { host, start, call });
         }
         self.call(host, call, op, timeout)
@@ -50,7 +52,7 @@ impl World {
 
     /// A client takes its next step after a random pause.
     pub(super) fn pause(&mut self, client: usize) {
-        let pause = self.dice.below(self.plan.pause);
+        let pause = self.dice.of(Stream::Client(client)).below(self.plan.pause);
         self.after(
             if self.clients.offers.contains_key(&client) { 1 } else { pause },
             Event::Client { client },
@@ -70,8 +72,9 @@ impl World {
         if let Some(reader) = reader {
             up.retain(|host| (*host == reader) == (client == 0));
         }
-        let stay = self.clients.at[client].filter(|host| up.contains(host) && !self.dice.chance(100));
-        let Some(host) = stay.or_else(|| self.dice.pick(&up)) else {
+        let stay = self.clients.at[client]
+            .filter(|host| up.contains(host) && !self.dice.of(Stream::Client(client)).chance(100));
+        let Some(host) = stay.or_else(|| self.dice.of(Stream::Client(client)).pick(&up)) else {
             self.after(50_000, Event::Client { client });
             return Ok(());
         };
@@ -84,9 +87,10 @@ impl World {
             let begun = self.plan.operations - self.clients.left;
             (begun / 4) as u64
         } else {
-            self.dice.below(self.plan.keys)
+            self.dice.of(Stream::Client(client)).below(self.plan.keys)
         };
-        let roll = if reader.is_some() && client == 0 { 0 } else { self.dice.below(100) };
+        let roll =
+            if reader.is_some() && client == 0 { 0 } else { self.dice.of(Stream::Client(client)).below(100) };
         let latch = self.clients.seen[client].iter().rposition(|(of, ..)| *of == key);
         let (key, kind, op) = if roll < self.plan.gets {
             (key, Kind::Get, Op::Get { id: id(key) })
@@ -95,25 +99,31 @@ impl World {
         } else if let (true, Some(at)) = (roll < self.plan.gets + self.plan.erases, latch) {
             let (key, entry, mut lease) = self.clients.seen[client].swap_remove(at);
             if !self.rules.erase_what_was_seen() {
-                // As if it had been tried before, and looked anew.
+                // As if it had been tried before, and had read the key again.
                 let seen = self.clients.seen.iter().flatten().filter(|(of, ..)| *of == key);
                 lease = seen.max_by_key(|(_, entry, _)| *entry).map_or(lease, |(.., newest)| newest.clone());
             }
             (key, Kind::End(entry), Op::End { lease })
         } else {
-            let is_mutable = self.plan.swaps.is_some_and(|swaps| self.dice.chance(swaps.mutable));
+            let is_mutable = self
+                .plan
+                .swaps
+                .is_some_and(|swaps| self.dice.of(Stream::Client(client)).chance(swaps.mutable));
             self.put(client, key, is_mutable)
         };
         let call = self.clients.ask(self.now, host, key, kind, Some(client));
         let timeout =
-            self.dice.chance(300).then(|| Duration::from_micros(self.dice.between(1_000, 2_000_000)));
-        self.submit(host, call, op, timeout)
+            self.dice.of(Stream::Client(client)).chance(300).then(|| {
+                Duration::from_micros(self.dice.of(Stream::Client(client)).between(1_000, 2_000_000))
+            });
+        self.submit(Stream::Client(client), host, call, op, timeout)
     }
 
     fn put(&mut self, client: usize, key: u64, is_mutable: bool) -> (u64, Kind, Op) {
         let entry = self.clients.next_entry();
         let usually = if self.plan.forget > 0 { 970 } else { 700 };
-        let erasable = self.plan.erases > 0 && (self.plan.swarm.always_erasable || self.dice.chance(usually));
+        let erasable = self.plan.erases > 0
+            && (self.plan.swarm.always_erasable || self.dice.of(Stream::Client(client)).chance(usually));
         let mut leases =
             if erasable || is_mutable { vec![Lease::own_latch(request(entry))] } else { Vec::new() };
         leases.extend(self.more_leases(client));
@@ -130,12 +140,12 @@ impl World {
         at.node.is_some() && at.frozen.is_none() && !at.retired && !at.removed
     }
 
-    /// Whether a host has a say in a cluster that works.
+    /// Whether a host is usable and reports a quorum.
     pub(super) fn has_quorum(&self, host: usize) -> bool {
         self.is_usable(host) && self.hosts[host].status.as_ref().is_some_and(|status| status.quorum)
     }
 
-    /// Whether what is asked of a host has to be done in the end. Where a seat was given twice, one of the two is
+    /// Whether a host must eventually answer its calls. Where a seat was given twice, one of the two is
     /// turned away for good.
     pub(super) fn is_member(&self, host: usize) -> bool {
         let voted = || self.hosts[host].disk.is_some_and(|disk| self.disks[disk].has_voted());

@@ -1,19 +1,20 @@
-//! What goes wrong, and how it is made good again.
+//! Faults and their repair.
 
 use paxoskv_core::replica::Input;
 use paxoskv_core::wire::PROTOCOL;
 
-use super::{Event, Host, Mend, World};
+use super::{Event, Host, Repair, World};
 use crate::sim::disk::Disk;
+use paxoskv_support::dice::Stream;
 
 impl World {
-    /// Stops all faults: everything is mended, started, and of this release.
+    /// Stops all faults: everything is repaired, started, and of this release.
     pub(super) fn heal(&mut self) {
         self.release(|_| true);
         self.faulty = false;
         self.cut.clear();
         for host in 0..self.hosts.len() {
-            self.after(0, Event::Mend { what: Mend::Thaw(host) });
+            self.after(0, Event::Repair { what: Repair::Thaw(host) });
             let Host { start, version, .. } = self.hosts[host];
             match self.hosts[host].node {
                 None => drop(self.after(1_000, Event::Start { host })),
@@ -23,12 +24,12 @@ impl World {
         }
     }
 
-    /// Something goes wrong, now and again.
+    /// Injects a fault, and schedules the next.
     pub(super) fn fault(&mut self) -> Result<(), String> {
         if !self.faulty {
             return Ok(());
         }
-        let next = self.dice.between(1, 2 * self.plan.fault_every);
+        let next = self.dice.of(Stream::FaultPlan).between(1, 2 * self.plan.fault_every);
         self.after(next, Event::Fault);
         let plan = &self.plan;
         let weights = [
@@ -47,13 +48,14 @@ impl World {
             plan.swarm.stall,
             plan.swarm.slow_disk,
         ];
-        let mut at = self.dice.below(weights.iter().sum());
+        let mut at = self.dice.of(Stream::FaultPlan).below(weights.iter().sum());
         let kind = weights.iter().position(|weight| {
             let here = at < *weight;
             at = at.saturating_sub(*weight);
             here
         });
-        let host = self.dice.index(self.hosts.len());
+        let host = self.dice.of(Stream::FaultPlan).index(self.hosts.len());
+        self.faults.push((self.now, kind));
         match kind {
             Some(0) => self.crash_for_a_while(host)?,
             Some(1) => self.partition(host),
@@ -61,7 +63,7 @@ impl World {
             Some(3) => self.take_over(host),
             Some(4) => self.swap_disk(host)?,
             Some(5) => {
-                let by = self.dice.between(10_000, 120_000_000);
+                let by = self.dice.of(Stream::Fault(self.faults.len())).between(10_000, 120_000_000);
                 self.move_clock(host, by);
             }
             Some(6) => (0..self.hosts.len()).try_for_each(|host| self.crash_for_a_while(host))?,
@@ -81,17 +83,25 @@ impl World {
     fn stall(&mut self, from: usize) {
         self.stalls.retain(|_, until| *until > self.now);
         if self.stalls.is_empty() {
-            let to = self.dice.index(self.hosts.len());
-            self.stalls.insert((from, to), self.now + self.dice.between(200_000, 4_000_000));
+            let to = self.dice.of(Stream::Fault(self.faults.len())).index(self.hosts.len());
+            self.stalls.insert(
+                (from, to),
+                self.now + self.dice.of(Stream::Fault(self.faults.len())).between(200_000, 4_000_000),
+            );
         }
     }
 
     /// Makes one host's writes very slow for a while. One at a time, so that a quorum can run ahead of it.
     fn slow_down_disk(&mut self, host: usize) {
         // Seat 1 matters most: it stays through every resize, and leads compactions.
-        let host = if self.hosts[host].removed || self.dice.chance(300) { 0 } else { host };
+        let host = if self.hosts[host].removed || self.dice.of(Stream::Fault(self.faults.len())).chance(300) {
+            0
+        } else {
+            host
+        };
         if self.hosts.iter().all(|host| host.slow_until <= self.now || host.removed) {
-            self.hosts[host].slow_until = self.now + self.dice.between(200_000, 5_000_000);
+            self.hosts[host].slow_until =
+                self.now + self.dice.of(Stream::Fault(self.faults.len())).between(200_000, 5_000_000);
         }
     }
 
@@ -100,9 +110,9 @@ impl World {
         let Host { start, writing, .. } = self.hosts[host];
         if let (Some((done, _)), Some((_, chance))) = (writing, self.plan.swarm.aimed_crash)
             && self.faulty
-            && self.dice.chance(chance)
+            && self.dice.of(Stream::Other("aimed crash", host)).chance(chance)
         {
-            let at = self.dice.below(done - self.now);
+            let at = self.dice.of(Stream::Other("aimed crash", host)).below(done - self.now);
             self.after(at, Event::Crash { host, start });
         }
     }
@@ -110,7 +120,7 @@ impl World {
     /// Crashes a host and starts it again within milliseconds.
     pub(super) fn restart_soon(&mut self, host: usize) -> Result<(), String> {
         self.crash(host)?;
-        let down = self.dice.between(1_000, 40_000);
+        let down = self.dice.of(Stream::Host(host)).between(1_000, 40_000);
         self.after(down, Event::Start { host });
         Ok(())
     }
@@ -120,7 +130,7 @@ impl World {
             return Ok(());
         }
         self.crash(host)?;
-        let down = self.dice.between(1_000, 800_000);
+        let down = self.dice.of(Stream::Fault(self.faults.len())).between(1_000, 800_000);
         self.after(down, Event::Start { host });
         Ok(())
     }
@@ -132,20 +142,20 @@ impl World {
 
     /// Cuts one host off from some of the others, in one direction or both.
     fn partition(&mut self, host: usize) {
-        let one_way = self.dice.chance(350);
-        let length = self.dice.between(5_000, 2_000_000);
+        let one_way = self.dice.of(Stream::Fault(self.faults.len())).chance(350);
+        let length = self.dice.of(Stream::Fault(self.faults.len())).between(5_000, 2_000_000);
         for other in 0..self.hosts.len() {
-            if other == host || self.dice.chance(300) {
+            if other == host || self.dice.of(Stream::Fault(self.faults.len())).chance(300) {
                 continue;
             }
             let mut ways = vec![(host, other), (other, host)];
             if one_way {
-                let skip = usize::from(self.dice.chance(500));
+                let skip = usize::from(self.dice.of(Stream::Fault(self.faults.len())).chance(500));
                 ways.remove(skip);
             }
             for (from, to) in ways {
                 self.cut.insert((from, to));
-                self.after(length, Event::Mend { what: Mend::Cut(from, to) });
+                self.after(length, Event::Repair { what: Repair::Cut(from, to) });
             }
         }
     }
@@ -153,12 +163,12 @@ impl World {
     fn freeze(&mut self, host: usize) {
         if self.hosts[host].node.is_some() && self.hosts[host].frozen.is_none() {
             self.hosts[host].frozen = Some(Vec::new());
-            let length = self.dice.between(10_000, 2_500_000);
-            self.after(length, Event::Mend { what: Mend::Thaw(host) });
+            let length = self.dice.of(Stream::Fault(self.faults.len())).between(10_000, 2_500_000);
+            self.after(length, Event::Repair { what: Repair::Thaw(host) });
         }
     }
 
-    /// A second process opens the store of one that stands still, which goes on later as if nothing had been.
+    /// A second process opens the store of a paused one, which later resumes.
     fn take_over(&mut self, host: usize) {
         let at = &self.hosts[host];
         if at.node.is_none()
@@ -181,11 +191,11 @@ impl World {
         // A host that was cut off from the one need not be cut off from the other: that makes this dangerous.
         self.clients.move_on(host, heir);
         for other in 0..heir {
-            if other != host && self.dice.chance(400) {
-                let length = self.dice.between(100_000, 2_000_000);
+            if other != host && self.dice.of(Stream::Fault(self.faults.len())).chance(400) {
+                let length = self.dice.of(Stream::Fault(self.faults.len())).between(100_000, 2_000_000);
                 for (from, to) in [(heir, other), (other, heir)] {
                     self.cut.insert((from, to));
-                    self.after(length, Event::Mend { what: Mend::Cut(from, to) });
+                    self.after(length, Event::Repair { what: Repair::Cut(from, to) });
                 }
             }
         }
@@ -215,28 +225,28 @@ impl World {
         self.disks.push(Disk::default());
         self.hosts[host].disk = Some(self.disks.len() - 1);
         self.after(1_000, Event::Start { host });
-        let length = self.dice.between(100_000, 2_500_000);
-        self.after(length, Event::Mend { what: Mend::Disk(host, own) });
+        let length = self.dice.of(Stream::Fault(self.faults.len())).between(100_000, 2_500_000);
+        self.after(length, Event::Repair { what: Repair::Disk(host, own) });
         Ok(())
     }
 
-    pub(super) fn mend(&mut self, what: Mend) -> Result<(), String> {
+    pub(super) fn repair(&mut self, what: Repair) -> Result<(), String> {
         match what {
-            Mend::Cut(from, to) => {
+            Repair::Cut(from, to) => {
                 self.cut.remove(&(from, to));
                 Ok(())
             }
-            Mend::Thaw(host) => {
+            Repair::Thaw(host) => {
                 let waiting = self.hosts[host].frozen.take().unwrap_or_default();
                 // It sees the time before all else.
                 self.input(host, Input::Tick)?;
                 for event in waiting {
-                    let delay = self.dice.below(2_000);
+                    let delay = self.dice.of(Stream::Other("thaw", host)).below(2_000);
                     self.after(delay, event);
                 }
                 Ok(())
             }
-            Mend::Disk(host, own) => {
+            Repair::Disk(host, own) => {
                 self.crash(host)?;
                 self.hosts[host].disk = Some(own);
                 self.after(1_000, Event::Start { host });
@@ -250,11 +260,34 @@ impl World {
 mod tests {
     use paxoskv_core::Rules;
 
-    use super::World;
+    use super::{Event, World};
     use crate::sim::plan::Plan;
 
     #[test]
-    fn who_takes_over_a_store_without_a_seat_has_none_either() {
+    fn more_frames_do_not_change_the_faults() {
+        let run = |repeat| {
+            let plan = Plan {
+                repeat,
+                fault_every: 100_000,
+                crash: 1,
+                partition: 1,
+                jump: 1,
+                take_over: 0,
+                ..Plan::new(0)
+            };
+            let mut world = World::new(plan, Rules::default());
+            world.after(0, Event::Fault);
+            world.run_until(3_000_000).unwrap();
+            let clock_jumps: Vec<_> = world.hosts.iter().map(|host| host.ahead).collect();
+            (world.steps, (world.faults, world.cut, clock_jumps))
+        };
+        let ((steps, faults), (more_steps, same_faults)) = (run(0), run(500));
+        assert!(more_steps > steps && faults.0.len() > 10);
+        assert_eq!(faults, same_faults);
+    }
+
+    #[test]
+    fn heir_of_a_removed_store_is_removed() {
         let mut world = World::new(Plan::new(0), Rules::default());
         world.start(0).unwrap();
         world.hosts[0].removed = true;

@@ -10,6 +10,7 @@ use super::{Event, Micros, World};
 use crate::sim::oracle::Route;
 use crate::sim::paths::Meanwhile;
 use crate::sim::plan::{Class, Fate, Hazard};
+use paxoskv_support::dice::Stream;
 
 pub(super) struct Link {
     ends: [(usize, u64); 2],
@@ -29,7 +30,7 @@ impl World {
         if self.hosts[a].retired || self.hosts[b].retired {
             return;
         }
-        let again = self.dice.between(50_000, 400_000);
+        let again = self.dice.of(Stream::Connection(a, b)).between(50_000, 400_000);
         self.after(again, Event::Connect { a, b });
         let linked = self
             .links
@@ -38,13 +39,14 @@ impl World {
         let both_there =
             [a, b].iter().all(|host| self.hosts[*host].runs() && self.hosts[*host].frozen.is_none());
         let cut = self.cut.contains(&(a, b)) || self.cut.contains(&(b, a));
-        let duplicate = self.faulty && self.dice.chance(30);
+        let duplicate = self.faulty && self.dice.of(Stream::Connection(a, b)).chance(30);
         if !both_there || cut || linked && !duplicate {
             return;
         }
         self.next_link += 1;
         let link = self.next_link;
-        let [dialer, listener] = if self.dice.chance(500) { [a, b] } else { [b, a] };
+        let [dialer, listener] =
+            if self.dice.of(Stream::Connection(a, b)).chance(500) { [a, b] } else { [b, a] };
         let ends = [(dialer, self.hosts[dialer].start), (listener, self.hosts[listener].start)];
         self.links.insert(link, Link { ends, up: [true; 2] });
         for (side, (host, start)) in ends.into_iter().enumerate() {
@@ -54,7 +56,7 @@ impl World {
                 attested: false,
                 addresses: vec![format!("host-{host}")],
             };
-            let delay = self.dice.below(500);
+            let delay = self.dice.of(Stream::Connection(a, b)).below(500);
             self.after(delay, Event::Input { host, start, input });
         }
     }
@@ -106,12 +108,15 @@ impl World {
                 hazard.from.is_none_or(|only| only == from) && (hazard.to.is_none() || hazard.to == to);
             is_on_route && hazard.class == Class::of(message)
         };
+        let stream = Stream::Link(from, to.unwrap_or(from));
         let hazard = self.plan.swarm.hazards.iter().find(applies).copied();
-        let Some(hazard) = hazard.filter(|hazard| self.dice.chance(hazard.chance)) else { return true };
+        let Some(hazard) = hazard.filter(|hazard| self.dice.of(stream).chance(hazard.chance)) else {
+            return true;
+        };
         let frame = write_frame(std::slice::from_ref(message));
         match (hazard.fate, to) {
             (Fate::Late(most), _) => {
-                let late = self.dice.below(most);
+                let late = self.dice.of(stream).below(most);
                 self.carry(from, link, frame, late);
             }
             (Fate::Overtaken(by), Some(to)) => {
@@ -138,16 +143,16 @@ impl World {
             return;
         }
         let copies = match self.faulty {
-            true if self.dice.chance(self.plan.loss) => 0,
-            true if self.dice.chance(self.plan.repeat) => 2,
+            true if self.dice.of(Stream::Link(from, to)).chance(self.plan.loss) => 0,
+            true if self.dice.of(Stream::Link(from, to)).chance(self.plan.repeat) => 2,
             _ => 1,
         };
         let stalled = self.stalls.get(&(from, to)).map_or(0, |until| until.saturating_sub(self.now));
         for left in (0..copies).rev() {
-            let delay = if self.faulty && self.dice.chance(self.plan.late) {
-                self.dice.between(1_000, 1_500_000)
+            let delay = if self.faulty && self.dice.of(Stream::Link(from, to)).chance(self.plan.late) {
+                self.dice.of(Stream::Link(from, to)).between(1_000, 1_500_000)
             } else {
-                self.usual_time(50, self.plan.delay) + self.plan.distance(from, to)
+                self.usual_time(Stream::Link(from, to), 50, self.plan.delay) + self.plan.distance(from, to)
             };
             let bytes = if left == 0 { std::mem::take(&mut frame) } else { frame.clone() };
             // The frames of a stalled direction arrive together and in order, as on a TCP connection.
@@ -170,7 +175,7 @@ impl World {
         link.up[side] = false;
         let ((from, start_of), (to, start), up) = (link.ends[side], link.ends[1 - side], link.up[1 - side]);
         if up && !self.cut.contains(&(from, to)) {
-            let delay = self.dice.between(100, 20_000);
+            let delay = self.dice.of(Stream::Connection(from, to)).between(100, 20_000);
             let dead = self.hosts[from].node.is_none() || self.hosts[from].start != start_of;
             let gone = self.plan.attested && dead;
             let input = Input::LinkDown { link: LinkId(id), gone };
@@ -226,7 +231,7 @@ impl World {
         self.paths.record(message, meanwhile);
     }
 
-    /// Prints what comes to a host.
+    /// Prints a host's input.
     pub(super) fn print(&self, host: usize, input: &Input) {
         let now = self.now;
         match input {

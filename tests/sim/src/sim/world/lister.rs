@@ -9,6 +9,9 @@ use paxoskv_core::{Bucket, CallId, Error, Incarnation, KeyId};
 use super::history::check_state;
 use super::{Event, World};
 use crate::sim::oracle::{Choice, Ledger};
+use paxoskv_support::dice::Stream;
+
+const LISTER: Stream = Stream::Other("lister", 0);
 
 /// The listing in progress.
 #[derive(Default)]
@@ -65,7 +68,7 @@ impl World {
 
     /// Requests the next page, at any host.
     pub(super) fn list(&mut self) -> Result<(), String> {
-        let host = self.dice.index(self.hosts.len());
+        let host = self.dice.of(LISTER).index(self.hosts.len());
         if !self.is_usable(host) {
             self.pause_lister();
             return Ok(());
@@ -76,7 +79,7 @@ impl World {
         }
         lister.call = Some((call, host));
         let (after, synced) = (lister.items.last().map(|last| last.key.clone()), lister.synced);
-        let waits = self.dice.chance(500);
+        let waits = self.dice.of(LISTER).chance(500);
         let op = Op::List { bucket: Bucket::default(), prefix: String::new(), after, synced, waits };
         self.call(host, call, op, Some(Duration::from_secs(2)))
     }
@@ -91,7 +94,7 @@ impl World {
     fn pause_lister(&mut self) {
         self.lister.call = None;
         if self.faulty || self.clients.left > 0 {
-            let pause = self.dice.between(1_000, 50_000);
+            let pause = self.dice.of(LISTER).between(1_000, 50_000);
             self.after(pause, Event::List);
         }
     }

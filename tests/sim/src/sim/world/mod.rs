@@ -28,12 +28,13 @@ use paxoskv_core::{CallId, ClusterId, Error, Moment, Opening, Rules, Seat, Statu
 use super::disk::Disk;
 use super::oracle::Oracle;
 use super::paths::Taken;
-use super::plan::{Dice, Plan};
+use super::plan::Plan;
 use backups::Backups;
 use history::{Clients, LOCK};
 use links::{Held, Link};
 use lister::Lister;
 use owners::Owners;
+use paxoskv_support::dice::{Stream, Streams};
 use roster::Change;
 use timing::Stopwatch;
 use ttl::Tenants;
@@ -56,7 +57,7 @@ pub(super) struct Host {
     opening: Opening,
     pub(super) node: Option<Replica>,
     pub(super) status: Option<Status>,
-    /// What came while it stood still, if it does.
+    /// While it is paused, the events that wait for it.
     pub(super) frozen: Option<Vec<Event>>,
     /// How far its clock is ahead.
     pub(super) ahead: Micros,
@@ -74,7 +75,7 @@ pub(super) struct Host {
     version: u32,
     /// Since when its status has claimed a quorum that cannot vote.
     wrong_since: Option<Micros>,
-    /// The size that it is told its cluster has; who is told none joins what is there.
+    /// Its configured cluster size. Without one, it joins the existing cluster.
     pub(super) size: Option<u8>,
 }
 
@@ -101,13 +102,13 @@ pub(super) enum Event {
     Start { host: usize },
     Restart { host: usize, start: u64 },
     Fault,
-    Mend { what: Mend },
+    Repair { what: Repair },
     Client { client: usize },
     ChangeRoster,
 }
 
-/// What is made good again.
-pub(super) enum Mend {
+/// The end of a fault.
+pub(super) enum Repair {
     Cut(usize, usize),
     Thaw(usize),
     Disk(usize, usize),
@@ -116,7 +117,9 @@ pub(super) enum Mend {
 pub(super) struct World {
     pub(super) plan: Plan,
     pub(super) rules: Rules,
-    pub(super) dice: Dice,
+    pub(super) dice: Streams,
+    /// The time and kind of each fault so far.
+    faults: Vec<(Micros, Option<usize>)>,
     pub(super) now: Micros,
     queue: BTreeMap<(Micros, u64), Box<Event>>,
     paths: Taken,
@@ -131,7 +134,7 @@ pub(super) struct World {
     stalls: BTreeMap<(usize, usize), Micros>,
     /// Messages that wait to be overtaken.
     held: Vec<Held>,
-    /// Whether things still go wrong.
+    /// Whether faults are still injected.
     pub(super) faulty: bool,
     /// When the last frame, write or repair that a fault has delayed is due.
     quiet_at: Micros,
@@ -161,7 +164,8 @@ pub(super) struct World {
 impl World {
     pub(super) fn new(plan: Plan, rules: Rules) -> Self {
         let mut world = Self {
-            dice: Dice::new(!plan.seed),
+            dice: Streams::new(plan.seed),
+            faults: Vec::new(),
             oracle: Oracle::default(),
             clients: Clients::new(&plan),
             owners: Owners::default(),
@@ -232,10 +236,10 @@ impl World {
             size: Some(self.plan.seats),
         });
         for other in 0..host {
-            let at = self.dice.below(100_000);
+            let at = self.dice.of(Stream::Host(host)).below(100_000);
             self.after(at, Event::Connect { a: host, b: other });
         }
-        let at = self.dice.below(300_000);
+        let at = self.dice.of(Stream::Host(host)).below(300_000);
         self.after(at, Event::Start { host });
         host
     }
@@ -243,7 +247,8 @@ impl World {
     pub(super) fn after(&mut self, delay: Micros, event: Event) -> (Micros, u64) {
         self.next_event += 1;
         let place = (self.now + delay, self.next_event);
-        if self.faulty && matches!(event, Event::Input { .. } | Event::Written { .. } | Event::Mend { .. }) {
+        if self.faulty && matches!(event, Event::Input { .. } | Event::Written { .. } | Event::Repair { .. })
+        {
             self.quiet_at = self.quiet_at.max(place.0);
         }
         self.queue.insert(place, Box::new(event));
@@ -282,7 +287,7 @@ impl World {
             if self.hosts[host].start != start {
                 return Ok(());
             }
-            // A write under way goes on while the process stands still; the rest waits for it.
+            // A write under way goes on while the process is paused; the rest waits for it.
             if self.hosts[host].frozen.is_some() && !matches!(event, Event::Written { .. }) {
                 if let Some(waiting) = &mut self.hosts[host].frozen {
                     waiting.push(event);
@@ -317,7 +322,7 @@ impl World {
                 self.start(host)
             }
             Event::Fault => self.fault(),
-            Event::Mend { what } => self.mend(what),
+            Event::Repair { what } => self.repair(what),
             Event::Client { client } => self.client(client),
             Event::ChangeRoster => self.change_roster(),
         }
@@ -334,16 +339,16 @@ impl World {
         };
         self.hosts[host].opening = loaded.opening;
         self.move_clock(host, 0);
-        let open = self.hosts[host].seat.is_none() && self.dice.chance(500);
+        let open = self.hosts[host].seat.is_none() && self.dice.of(Stream::Host(host)).chance(500);
         // An observer that is told of another size than the cluster has by now is not let in.
         let changes = self.hosts[host].seat.is_none() && self.plan.resize > 0;
-        let (settings, version) = (self.plan.settings(), self.choose_version());
+        let (settings, version) = (self.plan.settings(), self.choose_version(host));
         let setup = Setup {
             cluster: (!open).then(|| "simulated".to_owned()),
             cluster_size: self.hosts[host].size.filter(|_| !open && !changes),
             seat: self.hosts[host].seat.and_then(Seat::new),
             settings,
-            entropy: self.dice.bytes(),
+            entropy: self.dice.of(Stream::Host(host)).bytes(),
         };
         let node = Replica::with_rules(setup, loaded, self.rules)
             .map_err(|e| format!("host {host} does not start: {e}"))?;
@@ -356,8 +361,8 @@ impl World {
     }
 
     /// The time of a frame or a write without faults. Timed operations get the longest, to rule out luck.
-    fn usual_time(&mut self, least: Micros, most: Micros) -> Micros {
-        if self.stopwatch.has_started() { most } else { self.dice.between(least, most) }
+    fn usual_time(&mut self, stream: Stream, least: Micros, most: Micros) -> Micros {
+        if self.stopwatch.has_started() { most } else { self.dice.of(stream).between(least, most) }
     }
 
     fn hash(&mut self, word: u64) {
@@ -490,7 +495,7 @@ impl World {
     pub(super) fn crash(&mut self, host: usize) -> Result<(), String> {
         if let Some(place) = self.hosts[host].writing.take()
             && let Some(Event::Written { write, .. }) = self.queue.remove(&place).map(|event| *event)
-            && self.dice.chance(500)
+            && self.dice.of(Stream::Disk(host)).chance(500)
         {
             self.write(host, write)?.ok();
         }

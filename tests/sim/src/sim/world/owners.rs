@@ -12,6 +12,7 @@ use paxoskv_core::{CallId, Entry, Grant, Lease, SessionId, SessionState};
 
 use super::history::{LOCK, id};
 use super::{Micros, World};
+use paxoskv_support::dice::Stream;
 use paxoskv_support::linear::Kind;
 
 /// How long the suspicion of a quorum may count here: the grace, until it is queried anew, and until that is checked.
@@ -77,17 +78,18 @@ impl Owners {
 impl World {
     /// A client does something about what it owns; false where it has nothing to do.
     pub(super) fn own(&mut self, client: usize, host: usize) -> Result<bool, String> {
-        if self.dice.chance(self.plan.swarm.steal) && self.steal(client, host)? {
+        if self.dice.of(Stream::Client(client)).chance(self.plan.swarm.steal) && self.steal(client, host)? {
             return Ok(true);
         }
         let locker = self.plan.lockers && client.is_multiple_of(2);
         let Some(owned) = self.owners.of_client.get(&client).copied() else {
-            if !locker && !self.dice.chance(self.plan.sessions) {
+            if !locker && !self.dice.of(Stream::Client(client)).chance(self.plan.sessions) {
                 return Ok(false);
             }
             let call = self.clients.next_call();
             self.owners.opening.insert(call, (client, host));
-            let timeout = Some(Duration::from_micros(self.dice.between(50_000, 2_000_000)));
+            let timeout =
+                Some(Duration::from_micros(self.dice.of(Stream::Client(client)).between(50_000, 2_000_000)));
             self.input(host, Input::OpenSession { call, timeout })?;
             return Ok(true);
         };
@@ -102,15 +104,21 @@ impl World {
             let numbers = vec![self.owners.number(&lease, entry)];
             self.clients.leases.insert(entry, numbers);
             let call = self.clients.ask(self.now, owned.host, LOCK, Kind::Put(entry), Some(client));
-            let timeout = self.dice.chance(300).then(|| Duration::from_millis(self.dice.between(10, 2_000)));
-            let (entry, first) =
-                (self.clients.entry(entry, vec![lease]), self.dice.chance(self.plan.swarm.steal));
+            let timeout = self
+                .dice
+                .of(Stream::Client(client))
+                .chance(300)
+                .then(|| Duration::from_millis(self.dice.of(Stream::Client(client)).between(10, 2_000)));
+            let (entry, first) = (
+                self.clients.entry(entry, vec![lease]),
+                self.dice.of(Stream::Client(client)).chance(self.plan.swarm.steal),
+            );
             let turn = Some(if first { Turn::First } else { Turn::Last });
             let op = Op::Put { id: id(LOCK), entry, within: None, turn };
-            self.submit(owned.host, call, op, timeout)?;
+            self.submit(Stream::Client(client), owned.host, call, op, timeout)?;
             return Ok(true);
         }
-        if over || owned.tried || self.dice.chance(150) {
+        if over || owned.tried || self.dice.of(Stream::Client(client)).chance(150) {
             self.give_up(client, owned, over)?;
             self.pause(client);
             return Ok(true);
@@ -122,12 +130,12 @@ impl World {
     fn steal(&mut self, client: usize, host: usize) -> Result<bool, String> {
         let others = self.owners.of_client.iter().filter(|(other, _)| **other != client);
         let sessions: Vec<SessionId> = others.map(|(_, owned)| owned.id).collect();
-        let Some(session) = self.dice.pick(&sessions) else { return Ok(false) };
+        let Some(session) = self.dice.of(Stream::Client(client)).pick(&sessions) else { return Ok(false) };
         self.owners.stolen.insert(session);
         let lease = session.lease();
         let call =
             self.clients.ask(self.now, host, 0, Kind::End(self.owners.number(&lease, 0)), Some(client));
-        self.submit(host, call, Op::End { lease }, None)?;
+        self.submit(Stream::Client(client), host, call, Op::End { lease }, None)?;
         Ok(true)
     }
 
@@ -146,11 +154,11 @@ impl World {
             return Ok(());
         }
         // Its end is awaited, or not.
-        if self.dice.chance(500) {
+        if self.dice.of(Stream::Client(client)).chance(500) {
             let lease = owned.id.lease();
             let kind = Kind::End(self.owners.number(&lease, 0));
             let call = self.clients.ask(self.now, owned.host, 0, kind, None);
-            self.submit(owned.host, call, Op::End { lease }, None)?;
+            self.submit(Stream::Client(client), owned.host, call, Op::End { lease }, None)?;
         }
         self.owners.closed.push(owned);
         self.input(owned.host, Input::CloseSession { n: owned.id.n })
@@ -316,19 +324,19 @@ impl World {
     /// The leases that a put is bound to, beside its own latch.
     pub(super) fn more_leases(&mut self, client: usize) -> Vec<Lease> {
         let mut leases = Vec::new();
-        if let Some(lease) = self.ttl_lease() {
+        if let Some(lease) = self.ttl_lease(client) {
             leases.push(lease);
         } else if let Some(owned) = self.owners.of_client.get(&client)
-            && self.dice.chance(700)
+            && self.dice.of(Stream::Client(client)).chance(700)
         {
             leases.push(owned.id.lease());
-        } else if self.plan.sessions > 0 && self.dice.chance(350) {
+        } else if self.plan.sessions > 0 && self.dice.of(Stream::Client(client)).chance(350) {
             let sessions: Vec<SessionId> = self.owners.all.iter().map(|(id, _)| *id).collect();
-            leases.extend(self.dice.pick(&sessions).map(SessionId::lease));
+            leases.extend(self.dice.of(Stream::Client(client)).pick(&sessions).map(SessionId::lease));
         }
-        if self.plan.sessions > 0 && self.dice.chance(100) {
-            let unix_ms = (self.now + self.dice.below(2_000_000)) / 1_000;
-            let lease = Lease::Deadline { unix_ms, nonce: self.dice.bytes() };
+        if self.plan.sessions > 0 && self.dice.of(Stream::Client(client)).chance(100) {
+            let unix_ms = (self.now + self.dice.of(Stream::Client(client)).below(2_000_000)) / 1_000;
+            let lease = Lease::Deadline { unix_ms, nonce: self.dice.of(Stream::Client(client)).bytes() };
             let number = self.owners.number(&lease, self.clients.next_entry());
             self.owners.deadlines.insert(number, (lease.clone(), unix_ms * 1_000));
             leases.push(lease);

@@ -10,6 +10,7 @@ use super::{Event, Micros, World};
 use crate::sim::Report;
 use crate::sim::disk::{Disk, is_session};
 use crate::sim::oracle::Choice;
+use paxoskv_support::dice::Stream;
 use paxoskv_support::linear::Kind;
 
 const SECOND: Micros = 1_000_000;
@@ -33,7 +34,7 @@ impl World {
         let leases_end = asked_again.max(self.now + finished);
         self.wait(leases_end, Self::lingering_lease)?;
         // Some runs stay idle for long, in case something goes wrong by itself.
-        if self.dice.chance(20) {
+        if self.dice.of(Stream::Other("idle time", 0)).chance(20) {
             self.run_until(self.now + 12 * SECOND)?;
         }
         if self.plan.swaps.is_some() {
@@ -62,7 +63,7 @@ impl World {
     /// Faults go on for the planned time, but not for long after the clients are done.
     fn run_with_faults(&mut self) -> Result<(), String> {
         for client in 0..self.plan.clients {
-            let at = self.dice.between(self.plan.swarm.warm_up, SECOND);
+            let at = self.dice.of(Stream::Client(client)).between(self.plan.swarm.warm_up, SECOND);
             self.after(at, Event::Client { client });
         }
         self.add_watchers();

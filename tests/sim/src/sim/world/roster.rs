@@ -11,6 +11,9 @@ use paxoskv_core::{
 
 use super::{Event, Host, World};
 use crate::sim::disk::Disk;
+use paxoskv_support::dice::Stream;
+
+const OPERATOR: Stream = Stream::Other("operator", 0);
 
 /// A change of the roster that the operator wants.
 #[derive(Clone, Copy, Debug)]
@@ -100,7 +103,7 @@ impl World {
     /// The cluster is to get another size.
     pub(super) fn resize(&mut self) {
         let Some(Status { epoch, cluster_size, .. }) = self.agreed() else { return };
-        let size = self.dice.pick(&[1, 2, 3, 3, 4, 5, 5]).unwrap_or(3);
+        let size = self.dice.of(Stream::Fault(self.faults.len())).pick(&[1, 2, 3, 3, 4, 5, 5]).unwrap_or(3);
         let can_grow = cluster_size == 1 || quorum(size) <= cluster_size as usize;
         if u32::from(size) == cluster_size || !can_grow || self.hosts.len() > 14 {
             return;
@@ -119,8 +122,8 @@ impl World {
     }
 
     fn begin_change(&mut self, goal: Goal, epoch: Epoch) {
-        let longest = self.dice.one_of([30_000, 600_000]);
-        let asked = self.dice.below(longest);
+        let longest = self.dice.of(Stream::Fault(self.faults.len())).one_of([30_000, 600_000]);
+        let asked = self.dice.of(Stream::Fault(self.faults.len())).below(longest);
         self.after(asked, Event::ChangeRoster);
         self.change = Some(Change { goal, epoch, call: None });
     }
@@ -146,11 +149,15 @@ impl World {
         if self.trace {
             println!("{:>9} host {host} loses disk {old}", self.now);
         }
-        let moves = self.dice.chance(400) && self.hosts.len() < 12;
+        let moves = self.dice.of(Stream::Fault(self.faults.len())).chance(400) && self.hosts.len() < 12;
         self.disks.push(Disk::default());
-        let started = self.dice.below(1_500_000);
+        let started = self.dice.of(Stream::Fault(self.faults.len())).below(1_500_000);
         let is_shared = self.hosts.iter().filter(|other| other.disk == Some(old)).count() > 1;
-        if self.plan.auto_replace && !moves && !is_shared && self.dice.chance(700) {
+        if self.plan.auto_replace
+            && !moves
+            && !is_shared
+            && self.dice.of(Stream::Fault(self.faults.len())).chance(700)
+        {
             // Nobody has to do anything.
             self.crash(host)?;
             self.hosts[host].disk = Some(self.disks.len() - 1);
@@ -162,7 +169,9 @@ impl World {
         }
         // One that waits for a new seat has copied what there is when it gets this one.
         let waits_for = Seat::new(u8::try_from(status.cluster_size).unwrap_or(Seat::MAX) + 1);
-        let waits_for = waits_for.filter(|_| moves && self.plan.resize == 0 && self.dice.chance(500));
+        let waits_for = waits_for.filter(|_| {
+            moves && self.plan.resize == 0 && self.dice.of(Stream::Fault(self.faults.len())).chance(500)
+        });
         self.begin_change(Goal::Replace(store, waits_for), epoch);
         // Other processes may have it open, too.
         let others = self.hosts.iter_mut().enumerate().filter(|(at, _)| *at != host || moves);
@@ -176,7 +185,7 @@ impl World {
         self.hosts[host].disk = Some(self.disks.len() - 1);
         self.hosts[host].size = None;
         self.after(started, Event::Start { host });
-        if self.dice.chance(300) && self.hosts.len() < 12 {
+        if self.dice.of(Stream::Fault(self.faults.len())).chance(300) && self.hosts.len() < 12 {
             let zombie = self.add_host(Some(seat.get()), Some(old));
             self.hosts[zombie].removed = true;
         }
@@ -194,13 +203,13 @@ impl World {
                 self.now
             ));
         }
-        if removed && self.dice.chance(700) {
+        if removed && self.dice.of(Stream::Host(host)).chance(700) {
             self.after(1_000, Event::SetAside { host, start });
         }
         Ok(())
     }
 
-    /// A node that was given another seat than the one that it waits for starts anew, as the program does.
+    /// A node that was given another seat than the one that it waits for restarts, as the binary does.
     pub(super) fn check_given(&mut self, host: usize, status: &Status) {
         let own = |seat: &&SeatStatus| {
             seat.state == SeatState::Waiting && Some(seat.seat.get()) == self.hosts[host].seat
@@ -211,7 +220,7 @@ impl World {
         }
         let Some(store) = status.seats.iter().find(own).and_then(|seat| seat.store) else { return };
         if status.seats.iter().any(|seat| seat.state != SeatState::Waiting && seat.store == Some(store)) {
-            let (start, at) = (self.hosts[host].start, self.dice.below(200_000));
+            let (start, at) = (self.hosts[host].start, self.dice.of(Stream::Host(host)).below(200_000));
             self.after(at, Event::Restart { host, start });
         }
     }
@@ -221,12 +230,12 @@ impl World {
         let Some(Change { goal, epoch, .. }) = self.change else { return Ok(()) };
         // Compactions can have the same period, and then win every time. `Cluster::resize` retries at once instead.
         let is_overdue = self.now > self.plan.faulty + 10_000_000;
-        let pause = if is_overdue { self.dice.between(200_000, 400_000) } else { 400_000 };
+        let pause = if is_overdue { self.dice.of(OPERATOR).between(200_000, 400_000) } else { 400_000 };
         self.after(pause, Event::ChangeRoster);
         // An observer does not know which stores there are, unless it asks.
         let knows = |host: &usize| self.hosts[*host].seat.is_some() && self.has_quorum(*host);
         let up: Vec<usize> = (0..self.hosts.len()).filter(knows).collect();
-        let Some(host) = self.dice.pick(&up) else { return Ok(()) };
+        let Some(host) = self.dice.of(OPERATOR).pick(&up) else { return Ok(()) };
         let Some(status) = self.hosts[host].status.clone() else { return Ok(()) };
         if status.epoch < epoch {
             return Ok(()); // This node has yet to hear of the last change.
@@ -242,7 +251,7 @@ impl World {
         // Names may have been forgotten meanwhile, which takes a roster, too.
         self.change = Some(Change { goal, epoch: status.epoch, call: Some(call) });
         let value = next.to_value();
-        let entry = Entry { value, leases: Vec::new(), request: RequestId(self.dice.bytes()) };
+        let entry = Entry { value, leases: Vec::new(), request: RequestId(self.dice.of(OPERATOR).bytes()) };
         let (id, within) = (NextRoster::register(status.epoch), Some(Generation(0)));
         self.call(host, call, Op::Put { id, entry, within, turn: None }, Some(Duration::from_secs(1)))
     }

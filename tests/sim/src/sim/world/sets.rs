@@ -6,6 +6,7 @@ use paxoskv_core::{CallId, Generation, KeyVersion, Register};
 use super::World;
 use super::history::{Clients, Offer, id, swap_request};
 use crate::sim::plan::{HOT_KEYS, TTL_SESSIONS};
+use paxoskv_support::dice::Stream;
 use paxoskv_support::linear::{Kind, Operation};
 
 impl Clients {
@@ -90,6 +91,6 @@ impl World {
         let Some(Offer { host, key, number, expected, spare }) = offer else { return Ok(false) };
         let (kind, op) = self.clients.set(client, number, key, expected, spare);
         let call = self.clients.ask_reserved(self.now, number, kind, client);
-        self.submit(host, call, op, None).map(|()| true)
+        self.submit(Stream::Client(client), host, call, op, None).map(|()| true)
     }
 }

@@ -6,6 +6,7 @@ use paxoskv_core::{KeyVersion, Lease};
 use super::World;
 use super::history::{Sighting, id, swap_request};
 use crate::sim::oracle::Choice;
+use paxoskv_support::dice::Stream;
 use paxoskv_support::linear::Kind;
 
 impl World {
@@ -27,23 +28,27 @@ impl World {
 
     /// A swap, unless the client is to do something else. Clients share the versions that they have seen.
     pub(super) fn swap(&mut self, client: usize, key: u64) -> Option<(u64, Kind, Op)> {
-        let swaps = self.plan.swaps.filter(|swaps| self.dice.chance(swaps.share))?;
+        let swaps =
+            self.plan.swaps.filter(|swaps| self.dice.of(Stream::Client(client)).chance(swaps.share))?;
         let sightings = self.clients.sightings.get(&key)?;
-        let (&version, &sighting) = match self.dice.chance(swaps.wrong_version) {
-            true => sightings.iter().nth(self.dice.index(sightings.len()))?,
+        let (&version, &sighting) = match self.dice.of(Stream::Client(client)).chance(swaps.wrong_version) {
+            true => sightings.iter().nth(self.dice.of(Stream::Client(client)).index(sightings.len()))?,
             false => sightings.last_key_value()?,
         };
         // With two clusters, the version may have been seen in the other one.
         let may_erase = sighting >= Sighting::Erasable && !self.plan.double_seat;
-        let is_erase = may_erase && self.dice.chance(swaps.erase);
-        if !is_erase && sighting != Sighting::Mutable && self.dice.chance(800) {
+        let is_erase = may_erase && self.dice.of(Stream::Client(client)).chance(swaps.erase);
+        if !is_erase && sighting != Sighting::Mutable && self.dice.of(Stream::Client(client)).chance(800) {
             return None;
         }
-        let expected = match !is_erase && self.dice.chance(swaps.wrong_version) {
-            true if self.dice.chance(250) => {
+        let expected = match !is_erase && self.dice.of(Stream::Client(client)).chance(swaps.wrong_version) {
+            true if self.dice.of(Stream::Client(client)).chance(250) => {
                 KeyVersion { generation: version.generation.next(), revision: 0 }
             }
-            true => KeyVersion { revision: version.revision + self.dice.between(1, 2), ..version },
+            true => KeyVersion {
+                revision: version.revision + self.dice.of(Stream::Client(client)).between(1, 2),
+                ..version
+            },
             false => version,
         };
         let number = self.clients.next_entry();
@@ -79,7 +84,7 @@ impl World {
             else {
                 continue;
             };
-            let host = self.dice.index(self.hosts.len());
+            let host = self.dice.of(Stream::Other("late retries", 0)).index(self.hosts.len());
             let is_chosen = self.oracle.ledgers().any(|(_, ledger)| ledger.written_by(request).is_some());
             if is_chosen && !self.plan.double_seat && self.is_usable(host) && self.plan.swaps.is_some() {
                 let call = self.clients.next_call();

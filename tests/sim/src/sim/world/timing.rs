@@ -13,6 +13,9 @@ use super::{Micros, World};
 use crate::sim::cache::Cache;
 use crate::sim::plan::{LATE_ANSWERS, Plan};
 use crate::sim::times::{COMPACTION_PHASES, SETTLING, Times};
+use paxoskv_support::dice::Stream;
+
+const STOPWATCH: Stream = Stream::Other("stopwatch", 0);
 
 /// A call that takes this long has hung.
 const TIMEOUT: Micros = 60_000_000;
@@ -67,10 +70,10 @@ impl World {
             |host: usize| self.has_quorum(host) && self.hosts[host].node.as_ref().is_some_and(Replica::votes);
         let serves = |host: &usize| self.is_usable(*host) && (!self.plan.double_seat || votes(*host));
         let hosts: Vec<usize> = (0..self.hosts.len()).filter(serves).collect();
-        let host = self.dice.pick(&hosts).ok_or("no host serves after the faults")?;
+        let host = self.dice.of(STOPWATCH).pick(&hosts).ok_or("no host serves after the faults")?;
         let used: Vec<u64> = self.clients.keys().into_iter().filter(|key| *key < self.plan.keys).collect();
         let keys: Vec<u64> =
-            (0..2).filter_map(|_| self.dice.pick(&used)).chain([self.plan.keys + 1]).collect();
+            (0..2).filter_map(|_| self.dice.of(STOPWATCH).pick(&used)).chain([self.plan.keys + 1]).collect();
         self.time_operations(host, &keys)?;
         let seats =
             self.hosts[host].status.as_ref().and_then(|status| u8::try_from(status.cluster_size).ok());
@@ -111,7 +114,7 @@ impl World {
         if entry.leases.contains(&lease) {
             self.time_call("an erase", host, Op::End { lease })?;
             let (_, expected) = self.time_put(host, id)?;
-            let (id, request) = (id.clone(), RequestId(self.dice.bytes()));
+            let (id, request) = (id.clone(), RequestId(self.dice.of(STOPWATCH).bytes()));
             let erase = Op::Swap { id, expected, value: None, request, is_retry: false };
             self.time_call("a conditional erase", host, erase)?;
         }
@@ -119,7 +122,7 @@ impl World {
     }
 
     fn time_put(&mut self, host: usize, id: &KeyId) -> Result<(Entry, KeyVersion), String> {
-        let request = RequestId(self.dice.bytes());
+        let request = RequestId(self.dice.of(STOPWATCH).bytes());
         let entry =
             Entry { request, ..self.clients.entry(0, vec![Lease::own_latch(request)]) }.into_mutable();
         self.time_write("a put", host, Op::Put { id: id.clone(), entry, within: None, turn: None })
@@ -127,10 +130,10 @@ impl World {
 
     /// The first write meets what the past has left, so any kind can come first.
     fn time_swaps(&mut self, host: usize, id: &KeyId, mut expected: KeyVersion) -> Result<(), String> {
-        let first = self.dice.below(3);
+        let first = self.dice.of(STOPWATCH).below(3);
         for kind in first..first + 3 {
             let (id, value) = (id.clone(), self.clients.entry(0, Vec::new()).value);
-            let (request, is_retry) = (RequestId(self.dice.bytes()), false);
+            let (request, is_retry) = (RequestId(self.dice.of(STOPWATCH).bytes()), false);
             let (what, op) = match kind % 3 {
                 0 => ("a swap", Op::Swap { id, expected, value: Some(value), request, is_retry }),
                 1 => ("an update", Op::Update { id, expected, value, request, is_retry, skipped: 0 }),
@@ -145,8 +148,10 @@ impl World {
         let open = |call| Input::OpenSession { call, timeout: None };
         let session = self.time("opening a session", host, open, |stopwatch| stopwatch.opened.take())?;
         let lease = session.map_err(|error| format!("no session opens after the faults: {error}"))?.lease();
-        let entry =
-            Entry { request: RequestId(self.dice.bytes()), ..self.clients.entry(0, vec![lease.clone()]) };
+        let entry = Entry {
+            request: RequestId(self.dice.of(STOPWATCH).bytes()),
+            ..self.clients.entry(0, vec![lease.clone()])
+        };
         self.time_write(
             "a lock",
             host,
@@ -156,12 +161,17 @@ impl World {
     }
 
     fn time_ttl_session(&mut self, host: usize) -> Result<(), String> {
-        let incarnation = Incarnation { node: NodeId(self.dice.bytes()), boot: SessionId::TTL_BOOT };
+        let incarnation =
+            Incarnation { node: NodeId(self.dice.of(STOPWATCH).bytes()), boot: SessionId::TTL_BOOT };
         let session = SessionId { incarnation, n: 0 };
-        let entry = session.state_entry(Duration::from_micros(TIMEOUT), None, RequestId(self.dice.bytes()));
+        let entry = session.state_entry(
+            Duration::from_micros(TIMEOUT),
+            None,
+            RequestId(self.dice.of(STOPWATCH).bytes()),
+        );
         let open = Op::Put { id: session.state_key(), entry, within: None, turn: None };
         let (state, expected) = self.time_write("opening a TTL session", host, open)?;
-        let (id, request) = (session.state_key(), RequestId(self.dice.bytes()));
+        let (id, request) = (session.state_key(), RequestId(self.dice.of(STOPWATCH).bytes()));
         let renewal = Op::Swap { id, expected, value: Some(state.value), request, is_retry: false };
         self.time_write("a renewal", host, renewal)?;
         self.time_call("closing a session", host, Op::End { lease: session.lease() }).map(drop)

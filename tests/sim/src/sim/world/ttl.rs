@@ -11,6 +11,7 @@ use paxoskv_core::{CallId, Entry, Error, Incarnation, KeyVersion, Lease, NodeId,
 
 use super::history::{check_in_force, check_state};
 use super::{Event, Micros, World};
+use paxoskv_support::dice::Stream;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -46,19 +47,23 @@ impl Tenants {
     }
 }
 
+fn stream(tenant: usize) -> Stream {
+    Stream::Other("tenant", tenant)
+}
+
 impl World {
     pub(super) fn add_tenants(&mut self) {
         for tenant in 0..self.plan.swaps.map_or(0, |swaps| swaps.ttl_sessions) {
             let incarnation = Incarnation { node: NodeId([1; 16]), boot: SessionId::TTL_BOOT };
             self.tenants.all.push(Tenant {
                 id: SessionId { incarnation, n: tenant as u64 },
-                ttl: self.dice.one_of([1_000_000, 1_000_000, 2_000_000]),
+                ttl: self.dice.of(stream(tenant)).one_of([1_000_000, 1_000_000, 2_000_000]),
                 version: None,
                 valid_until: 0,
                 is_closed: false,
                 expired_at: None,
             });
-            let at = self.dice.below(self.plan.faulty / 2);
+            let at = self.dice.of(stream(tenant)).below(self.plan.faulty / 2);
             self.after(at, Event::Renew { tenant });
         }
     }
@@ -70,18 +75,21 @@ impl World {
             return Ok(());
         }
         // Some renewals race with the expiry.
-        let pause =
-            if self.dice.chance(200) { ttl + self.dice.below(400_000) } else { self.dice.below(ttl / 2) };
+        let pause = if self.dice.of(stream(tenant)).chance(200) {
+            ttl + self.dice.of(stream(tenant)).below(400_000)
+        } else {
+            self.dice.of(stream(tenant)).below(ttl / 2)
+        };
         self.after(pause, Event::Renew { tenant });
-        let host = self.dice.index(self.hosts.len());
+        let host = self.dice.of(stream(tenant)).index(self.hosts.len());
         if !self.is_usable(host) || self.plan.swaps.is_none() {
             return Ok(());
         }
-        let (call, request) = (self.clients.next_call(), RequestId(self.dice.bytes()));
+        let (call, request) = (self.clients.next_call(), RequestId(self.dice.of(stream(tenant)).bytes()));
         let entry = self.tenants.all[tenant].state(request);
         let op = match version {
             None => Op::Put { id: id.state_key(), entry, within: None, turn: None },
-            Some(_) if self.dice.chance(30) => {
+            Some(_) if self.dice.of(stream(tenant)).chance(30) => {
                 self.tenants.all[tenant].is_closed = true;
                 Op::End { lease: id.lease() }
             }
@@ -90,7 +98,7 @@ impl World {
             }
         };
         self.tenants.calls.insert(call, (tenant, self.now));
-        self.submit(host, call, op, Some(TIMEOUT))
+        self.submit(stream(tenant), host, call, op, Some(TIMEOUT))
     }
 
     pub(super) fn record_renewal(
@@ -153,11 +161,11 @@ impl World {
     }
 
     /// A TTL session for a put to attach its key to, by chance.
-    pub(super) fn ttl_lease(&mut self) -> Option<Lease> {
+    pub(super) fn ttl_lease(&mut self, client: usize) -> Option<Lease> {
         if self.tenants.all.is_empty() {
             return None;
         }
-        let tenant = &self.tenants.all[self.dice.index(self.tenants.all.len())];
+        let tenant = &self.tenants.all[self.dice.of(Stream::Client(client)).index(self.tenants.all.len())];
         tenant.version.map(|_| tenant.id.lease())
     }
 }

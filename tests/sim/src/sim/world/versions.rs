@@ -5,11 +5,16 @@ use paxoskv_core::wire::{OLDEST_PROTOCOL, PROTOCOL, read_frame, write_frame};
 
 use super::World;
 use crate::previous;
+use paxoskv_support::dice::Stream;
 
 impl World {
     /// The protocol version of a process that starts now.
-    pub(super) fn choose_version(&mut self) -> u32 {
-        if self.plan.upgrades && self.faulty && self.dice.chance(500) { OLDEST_PROTOCOL } else { PROTOCOL }
+    pub(super) fn choose_version(&mut self, host: usize) -> u32 {
+        if self.plan.upgrades && self.faulty && self.dice.of(Stream::Host(host)).chance(500) {
+            OLDEST_PROTOCOL
+        } else {
+            PROTOCOL
+        }
     }
 
     /// What one host gets of another's frame.

@@ -8,6 +8,7 @@ use paxoskv_core::{Bucket, CallId, Entry, Generation, KeyId, KeyVersion};
 
 use super::history::{LOCK, check_state, id};
 use super::{Event, Micros, World};
+use paxoskv_support::dice::Stream;
 
 /// The longest time between a response and a watcher's next request.
 pub(super) const MAX_PAUSE: Micros = 50_000;
@@ -55,23 +56,33 @@ impl Watcher {
     }
 }
 
+fn stream(watcher: usize) -> Stream {
+    Stream::Other("watcher", watcher)
+}
+
 impl World {
     pub(super) fn add_watchers(&mut self) {
         // A seat that is given twice can lead to two clusters, and a watcher could move between them.
         let count = if self.plan.double_seat { 0 } else { self.plan.swarm.watchers };
         for watcher in 0..count {
-            let key = if self.plan.lockers { LOCK } else { self.dice.below(self.plan.keys) };
-            let (key, host) = (self.dice.chance(600).then(|| id(key)), self.dice.index(self.hosts.len()));
+            let key =
+                if self.plan.lockers { LOCK } else { self.dice.of(stream(watcher)).below(self.plan.keys) };
+            let (key, host) = (
+                self.dice.of(stream(watcher)).chance(600).then(|| id(key)),
+                self.dice.of(stream(watcher)).index(self.hosts.len()),
+            );
             self.watchers.push(Watcher { key, host, call: None, cursor: None, seen: BTreeMap::new() });
-            let at = self.dice.below(2_000_000);
+            let at = self.dice.of(stream(watcher)).below(2_000_000);
             self.after(at, Event::Watch { watcher });
         }
     }
 
     /// A watcher sends its next request, sometimes to another host.
     pub(super) fn watch(&mut self, watcher: usize) -> Result<(), String> {
-        if !self.is_usable(self.watchers[watcher].host) || self.faulty && self.dice.chance(100) {
-            self.watchers[watcher].host = self.dice.index(self.hosts.len());
+        if !self.is_usable(self.watchers[watcher].host)
+            || self.faulty && self.dice.of(stream(watcher)).chance(100)
+        {
+            self.watchers[watcher].host = self.dice.of(stream(watcher)).index(self.hosts.len());
             self.after(1_000, Event::Watch { watcher });
             return Ok(());
         }
@@ -99,10 +110,10 @@ impl World {
         outcome: Outcome,
     ) -> Result<(), String> {
         self.watchers[watcher].call = None;
-        let mut pause = self.dice.below(self.plan.pause.min(MAX_PAUSE));
+        let mut pause = self.dice.of(stream(watcher)).below(self.plan.pause.min(MAX_PAUSE));
         match (outcome, self.watchers[watcher].key.clone()) {
             (Outcome::Failed { .. }, _) => {
-                self.watchers[watcher].host = self.dice.index(self.hosts.len());
+                self.watchers[watcher].host = self.dice.of(stream(watcher)).index(self.hosts.len());
                 pause += 50_000;
             }
             (Outcome::Changes { cursor, items, .. }, None) => {

@@ -5,6 +5,7 @@ use paxoskv_core::storage::{Batch, StorageError};
 use paxoskv_core::wire::Message;
 
 use super::{Event, Host, World};
+use paxoskv_support::dice::Stream;
 
 /// A batch on its way to the disk, and the seat's replies to itself that wait for it.
 pub(in crate::sim) struct Write {
@@ -17,10 +18,12 @@ impl World {
         assert!(self.hosts[host].writing.is_none(), "host {host} starts a batch while one is in flight");
         let delay = match self.faulty {
             true if self.now < self.hosts[host].slow_until => {
-                self.dice.between(100_000, self.plan.swarm.slowest_write)
+                self.dice.of(Stream::Disk(host)).between(100_000, self.plan.swarm.slowest_write)
             }
-            true if self.dice.chance(self.plan.slow_write) => self.dice.between(1_000, 400_000),
-            _ => self.usual_time(20, self.plan.write),
+            true if self.dice.of(Stream::Disk(host)).chance(self.plan.slow_write) => {
+                self.dice.of(Stream::Disk(host)).between(1_000, 400_000)
+            }
+            _ => self.usual_time(Stream::Disk(host), 20, self.plan.write),
         };
         if self.trace {
             println!("{:>9} host {host} writes {} records in {delay}", self.now, batch.puts.len());
