@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use paxoskv_core::Rules;
-use paxoskv_sim::by_tier;
 use paxoskv_sim::model::broken::BROKEN;
+use paxoskv_sim::model::plan::Plan;
 use paxoskv_sim::model::{Explored, Search, Small, all_worlds, explore, swaps};
 use paxoskv_sim::sim::broken;
-use paxoskv_sim::spec::{Rule, Spec, bounds};
+use paxoskv_sim::spec::{Bounds, Rule, Spec, bounds};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -18,7 +18,10 @@ const MOST_STEPS: usize = 1_600_000;
 /// The time limit of a search that need not finish.
 const TIME: Duration = Duration::from_secs(60);
 
-/// `ONLY=name` looks at one world, or one rule; `STEPS=1` prints what led to what was found.
+/// Breadth-first search sees all nearby states, and depth-first search follows operations to their end.
+const BOTH: &[Search] = &[Search::Breadth, Search::Depth];
+
+/// `ONLY=name` selects one world or rule. `STEPS=1` prints the counterexamples.
 fn wanted(name: &str) -> bool {
     std::env::var("ONLY").map_or(true, |only| name.contains(&only))
 }
@@ -28,17 +31,26 @@ fn summary(name: &str, explored: &Explored, started: Instant) -> String {
 }
 
 #[test]
-fn nothing_is_found_with_all_rules() {
-    for plan in all_worlds().filter(|plan| wanted(plan.name)) {
-        // Breadth sees all that is near, depth sees operations through to their ends.
+fn worlds_have_no_violation() {
+    check_worlds(all_worlds(), 15_000, &[Search::Depth]);
+}
+
+/// One exhaustive search sees all states. The second checks how states are compared.
+#[test]
+#[ignore = "long"]
+fn worlds_have_no_violation_in_larger_searches() {
+    let is_long = |plan: &Plan| swaps::LONG.iter().any(|long| long.name == plan.name);
+    check_worlds(all_worlds().map(|plan| Plan { whole: plan.whole || is_long(&plan), ..plan }), 80_000, BOTH);
+}
+
+/// Explores whole worlds with each of the `exhaustive` searches, and the others with both, up to `states`.
+fn check_worlds(worlds: impl Iterator<Item = Plan>, states: usize, exhaustive: &[Search]) {
+    for plan in worlds.filter(|plan| wanted(plan.name)) {
         let mut seen = Vec::new();
-        // One search of a whole world sees all its states. The second only checks how states are compared.
-        let skipped = by_tier(usize::from(plan.whole), 0);
-        for search in [Search::Breadth, Search::Depth].into_iter().skip(skipped) {
+        for &search in if plan.whole { exhaustive } else { BOTH } {
             let started = Instant::now();
-            // What has to be seen whole may take its time, also on a machine that is busy.
-            let (states, time) =
-                if plan.whole { (MOST_STEPS, 5 * TIME) } else { (by_tier(15_000, 80_000), TIME) };
+            // An exhaustive search must finish on a busy machine too.
+            let (states, time) = if plan.whole { (MOST_STEPS, 5 * TIME) } else { (states, TIME) };
             let found = explore(Small::new(Rules::default(), plan), search, states, time);
             println!("{}, {search:?}", summary(plan.name, &found, started));
             if let Some((what, steps)) = found.wrong {
@@ -48,7 +60,7 @@ fn nothing_is_found_with_all_rules() {
             assert!(found.whole || !plan.whole, "{}: this is larger than it should be", plan.name);
             seen.push(found.unique);
         }
-        // Two states that are taken for one and are not would lead to other states where the other is met first.
+        // If different states compared equal, the count would depend on which is visited first.
         assert!(
             !plan.whole || seen.first() == seen.last(),
             "{}: the order of the search matters: {seen:?}",
@@ -58,16 +70,21 @@ fn nothing_is_found_with_all_rules() {
 }
 
 #[test]
-fn messages_that_are_taken_for_idle_change_nothing() {
+fn idle_messages_change_nothing() {
+    check_idle_messages(2_000);
+}
+
+#[test]
+#[ignore = "long"]
+fn idle_messages_change_nothing_in_larger_searches() {
+    check_idle_messages(15_000);
+}
+
+fn check_idle_messages(states: usize) {
     for plan in all_worlds().filter(|plan| wanted(plan.name)) {
         for search in [Search::Breadth, Search::Depth] {
             let started = Instant::now();
-            let found = explore(
-                Small::new(Rules::default(), plan).trying_idle(),
-                search,
-                by_tier(2_000, 15_000),
-                TIME,
-            );
+            let found = explore(Small::new(Rules::default(), plan).trying_idle(), search, states, TIME);
             println!("tried: {}, {search:?}", summary(plan.name, &found, started));
             if let Some((what, steps)) = found.wrong {
                 panic!("{}: {what}\n{}", plan.name, steps.join("\n"));
@@ -97,12 +114,6 @@ fn each_broken_rule_is_found() {
             found = true;
             break;
         }
-        // With the rule, the same world is in order: it is the rule that was missed.
-        let kept =
-            explore(Small::new(Rules::default(), *plan), Search::Breadth, by_tier(4_000, 20_000), TIME);
-        if let Some((what, steps)) = kept.wrong {
-            panic!("{rule} is kept: {what}\n{}", steps.join("\n"));
-        }
         if !found {
             missed.push(*rule);
         }
@@ -111,9 +122,39 @@ fn each_broken_rule_is_found() {
 }
 
 #[test]
+fn mutation_worlds_pass_with_all_rules() {
+    check_mutation_worlds(4_000);
+}
+
+#[test]
+#[ignore = "long"]
+fn mutation_worlds_pass_in_larger_searches() {
+    check_mutation_worlds(20_000);
+}
+
+/// Shows that the disabled rule causes each counterexample.
+fn check_mutation_worlds(states: usize) {
+    for (rule, plan) in BROKEN.iter().chain(swaps::BROKEN).filter(|(rule, _)| wanted(rule)) {
+        let kept = explore(Small::new(Rules::default(), *plan), Search::Breadth, states, TIME);
+        if let Some((what, steps)) = kept.wrong {
+            panic!("{rule} is kept: {what}\n{}", steps.join("\n"));
+        }
+    }
+}
+
+#[test]
 fn the_specification_holds() {
-    let all = bounds::NORMAL.iter().chain(by_tier(&[][..], bounds::LONG));
-    for bounds in all.filter(|bounds| wanted(bounds.name)) {
+    check_specification(bounds::NORMAL);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_specification_holds_in_larger_bounds() {
+    check_specification(bounds::LONG);
+}
+
+fn check_specification(all: &'static [Bounds]) {
+    for bounds in all.iter().filter(|bounds| wanted(bounds.name)) {
         let started = Instant::now();
         let report = Spec { bounds, without: None }.check();
         assert!(report.is_ok(), "{}: {report}", bounds.name);

@@ -59,9 +59,9 @@ use start::OWNER;
 pub use world::World;
 use world::index;
 
-/// All worlds in which every rule is kept, and nothing may be found.
+/// All worlds that must have no violation. Those of [`swaps::LONG`] need not be explored exhaustively.
 pub fn all_worlds() -> impl Iterator<Item = Plan> {
-    let long = swaps::LONG.iter().map(|plan| Plan { whole: crate::by_tier(false, true), ..*plan });
+    let long = swaps::LONG.iter().map(|plan| Plan { whole: false, ..*plan });
     worlds::WORLDS
         .iter()
         .chain(swaps::WORLDS)
