@@ -1,5 +1,4 @@
-//! For each safety rule: without it, the simulation finds something within a few thousand schedules. So the rule is
-//! needed, and the simulation would notice if it were lost.
+//! Mutation tests: with any one rule disabled, the simulation must fail within a few thousand schedules.
 //!
 //! To add a rule:
 //!
@@ -16,6 +15,8 @@ use paxoskv_sim::sim::plan::{
     BACKLOGS, BACKUPS, CYCLES, FORGETTING, HOT_KEYS, LATE_ANSWERS, LEASES, LOCKS, Plan, RESIZES, SWAPS,
     TAKE_OVERS, TTL_SESSIONS,
 };
+use paxoskv_sim::sim::rates::{Measurements, Metric, Sample};
+use paxoskv_sim::sim::stall::{self, Client, Scenario};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -23,7 +24,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// How many schedules a broken rule may survive.
 const SEEDS: u64 = 20_000;
 
-/// Rules that the model check finds missing at once, and this only after long, if at all.
+/// Rules whose absence the model check finds much sooner than the simulation.
 const BY_MODEL: &[&str] = &["flags_from_knowers", "win_must_be_in_force"];
 
 /// Those that the simulation of rooms finds.
@@ -34,8 +35,7 @@ const BY_ROOMS: &[&str] = &[
     "successors_must_answer",
 ];
 
-/// And those that tests of the core show, which do one step after the other: in `core/tests`, and beside the
-/// machines in `core/src/replica`. The simulation finds them only by luck.
+/// Those with scripted tests in `core/tests` or `core/src/replica`. The simulation finds them only by luck.
 const BY_STEPS: &[&str] = &[
     "registers_by_first_revision",
     "hints_follow_a_loss",
@@ -218,10 +218,7 @@ fn is_relevant(rule: &str, plan: &Plan) -> bool {
 /// The first schedule that fails without the rule. It has to pass with it.
 fn first_find(rule: &str) -> Option<(u64, String)> {
     let rules = sim::broken(rule).unwrap_or_else(|why| panic!("{why}"));
-    // Without this rule, schedule 38 fails only after retries that take a minute of CPU time.
-    let first = if rule == "match_requests" { 39 } else { 0 };
-    let mut seeds =
-        (first..SEEDS).map(|n| kind(rule) + n).filter(|seed| is_relevant(rule, &Plan::new(*seed)));
+    let mut seeds = (0..SEEDS).map(|n| kind(rule) + n).filter(|seed| is_relevant(rule, &Plan::new(*seed)));
     let (seed, what) = seeds.find_map(|seed| sim::run(seed, rules).err().map(|what| (seed, what)))?;
     sim::run(seed, Rules::default()).unwrap_or_else(|what| panic!("fails with all rules, too: {what}"));
     Some((seed - kind(rule), what))
@@ -253,6 +250,60 @@ fn rooms_stop_without_their_rules() {
         let seed = (1..2_000).step_by(4).find(|seed| rules.on_thread(|| sim::rooms::run(*seed)).is_err());
         assert!(seed.is_some_and(|seed| sim::rooms::run(seed).is_ok()), "{rule}: {seed:?}");
     }
+}
+
+/// Adds runs to a sample until it exceeds the rate of `metric`. Violations and the ceiling do not count.
+fn assert_exceeds_rate(metric: Metric, runs: impl Iterator<Item = (u64, Result<Measurements, String>)>) {
+    let mut sample = Sample::default();
+    for (seed, run) in runs {
+        sample.add(seed, &run.unwrap_or_default());
+        if sample.exceeds_rate(metric) {
+            return print!("{sample}");
+        }
+    }
+    panic!("{metric:?} stays within its rate:\n{sample}");
+}
+
+fn assert_schedules_exceed(metric: Metric, without: Rule, seeds: impl Iterator<Item = u64>) {
+    let run = |seed| sim::run(seed, Rules::without(without)).map(|report| report.measurements);
+    assert_exceeds_rate(metric, seeds.map(|seed| (seed, run(seed))));
+}
+
+fn assert_scenarios_exceed(metric: Metric, without: Rule, scenarios: &[Scenario]) {
+    let run = |scenario| Rules::without(without).on_thread(move || stall::run(scenario));
+    assert_exceeds_rate(metric, scenarios.iter().map(|scenario| (scenario.seed, run(scenario))));
+}
+
+#[test]
+fn recovery_rate_can_fail() {
+    // On slow links, these plans compact without a break.
+    let plans = (FORGETTING..).map(Plan::new).filter(|plan| plan.delay >= 30_000 && plan.forget <= 100);
+    assert_schedules_exceed(Metric::Recovery, Rule::NearSeatsCompact, plans.map(|plan| plan.seed).take(500));
+}
+
+#[test]
+fn share_rate_can_fail() {
+    assert_schedules_exceed(Metric::Shares, Rule::SeatsTakeTurns, (sim::plan::API..).take(4_000));
+}
+
+#[test]
+fn stall_rates_can_fail() {
+    let scenarios = Scenario::with_faults(Client::Embedded, 1);
+    assert_scenarios_exceed(Metric::StallLatency, Rule::HedgeAtSlowSeats, &scenarios);
+    assert_scenarios_exceed(Metric::StallThroughput, Rule::SkipSlowSeats, &scenarios);
+}
+
+#[test]
+fn hedging_rate_can_fail() {
+    let mut scenarios = Scenario::healthy(Client::Observer);
+    scenarios.reverse(); // Distant links first.
+    assert_scenarios_exceed(Metric::Hedging, Rule::DistantIsNotSlow, &scenarios);
+}
+
+#[test]
+fn departure_rate_can_fail() {
+    let run = |seed| Rules::without(Rule::HedgeAtSlowSeats).on_thread(move || Ok(sim::rooms::run(seed)?.1));
+    assert_exceeds_rate(Metric::Departure, (1..2_000).step_by(4).map(|seed| (seed, run(seed))));
 }
 
 macro_rules! found {

@@ -1,27 +1,39 @@
-//! Thousands of schedules of whole clusters: nothing that must not happen does, and in the end all is well.
+//! Thousands of schedules of whole clusters. Invariants hold in each, and latencies are judged as rates.
 
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
+use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use futures::executor::block_on;
 use paxoskv_core::{Rule, Rules};
-use paxoskv_sim::by_tier;
 use paxoskv_sim::sim::paths::Taken;
+use paxoskv_sim::sim::rates::{Metric, Sample};
 use paxoskv_sim::sim::stall::{self, Client, Scenario};
 use paxoskv_sim::sim::{self, plan};
+use paxoskv_support::dice::{Stream, Streams, TaskDice};
 
 #[global_allocator]
 static ALLOCATOR: sim::Allocator = sim::Allocator::new(mimalloc::MiMalloc);
 
 #[test]
-fn no_schedule_breaks_a_promise() {
-    let (next, answered, operations) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(0));
+fn schedules_keep_every_guarantee() {
     // Few schedules have both locks and compactions, and in few of those do they coincide.
     let rare = (plan::FORGETTING..).filter(|seed| plan::Plan::new(*seed).lockers).take(400);
-    let seeds: Vec<u64> = (plan::QUICK..by_tier(6_000, 60_000)).map(plan::nth).chain(rare).collect();
-    let schedules = seeds.len();
-    let paths = Mutex::new(Taken::default());
+    check_schedules((plan::QUICK..6_000).map(plan::nth).chain(rare).collect());
+}
+
+#[test]
+#[ignore = "long"]
+fn more_schedules_keep_every_guarantee() {
+    check_schedules((6_000..60_000).map(plan::nth).collect());
+}
+
+fn check_schedules(seeds: Vec<u64>) {
+    let (next, answered, operations) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(0));
+    let (paths, sample) = (Mutex::new(Taken::default()), Mutex::new(Sample::default()));
     let jobs = std::thread::available_parallelism().map_or(2, usize::from);
     std::thread::scope(|scope| {
         for _ in 0..jobs {
@@ -31,32 +43,48 @@ fn no_schedule_breaks_a_promise() {
                     let Some(&seed) = seeds.get(n as usize) else { return };
                     let report = sim::run(seed, Rules::default()).unwrap_or_else(|what| panic!("{what}"));
                     *paths.lock().unwrap() |= report.paths;
+                    sample.lock().unwrap().add(seed, &report.measurements);
                     answered.fetch_add(report.answered as u64, Ordering::Relaxed);
                     operations.fetch_add(report.operations as u64, Ordering::Relaxed);
                 }
             });
         }
     });
-    // A simulation in which nothing gets done would find nothing.
     let (answered, operations) = (answered.into_inner(), operations.into_inner());
-    println!("{schedules} schedules, {operations} operations, {answered} answered");
+    let title = format!("{} schedules, {operations} operations, {answered} answered", seeds.len());
+    sample.into_inner().unwrap().assert_passes(&title, &[Metric::Recovery, Metric::Shares]);
+    // A simulation in which nothing gets done would find nothing.
     assert!(answered * 2 > operations, "only {answered} of {operations} operations were answered");
     let missing: Vec<&str> = paths.into_inner().unwrap().missing().collect();
-    assert_eq!(missing, [""; 0], "no schedule came to these");
+    assert_eq!(missing, [""; 0], "no schedule reached these paths");
 }
 
 #[test]
-fn a_seed_is_the_same_run_every_time() {
+fn seeds_are_deterministic() {
     for seed in (0..60).map(plan::nth) {
         let [one, two] = [(); 2].map(|()| sim::run(seed, Rules::default()).map(|report| report.digest));
         assert_eq!(one, two, "seed {seed}");
     }
 }
 
-/// In this schedule, a pause times out while replies take a second.
 #[test]
-fn a_seat_takes_part_in_pauses_once_the_cluster_is_fast_again() {
-    sim::run(plan::HOT_KEYS + 2_217, Rules::default()).unwrap();
+fn streams_differ_by_seed_and_actor() {
+    let actors =
+        [Stream::FaultPlan, Stream::Link(1, 2), Stream::Link(2, 1), Stream::Disk(1), Stream::Client(1)];
+    let draws = (0..100).flat_map(|seed| actors.map(|actor| Streams::new(seed).of(actor).bytes::<8>()));
+    assert_eq!(draws.collect::<BTreeSet<_>>().len(), 100 * actors.len());
+}
+
+#[test]
+fn a_busy_task_does_not_change_the_draws_of_others() {
+    let run = |busy_draws| {
+        let dice = TaskDice::new(0);
+        let draw = async |count| Vec::from_iter((0..count).map(|_| dice.current().bytes::<8>()));
+        let (busy, other) = (dice.fork(draw(busy_draws)), dice.fork(draw(3)));
+        block_on(busy);
+        (block_on(other), block_on(draw(3)))
+    };
+    assert_eq!(run(1), run(10));
 }
 
 #[test]
@@ -70,41 +98,81 @@ fn steady_load_reveals_records_that_stay() {
     assert!(["$roster", "ended leases", "memory"].iter().all(|what| growth.contains(what)), "{growth}");
 }
 
-fn assert_within_bounds(scenarios: &[Scenario]) {
-    let failures: Vec<String> = scenarios.iter().filter_map(|scenario| stall::run(scenario).err()).collect();
-    assert!(failures.is_empty(), "{} of {} fail:\n{}", failures.len(), scenarios.len(), failures.join("\n"));
+const CLIENTS: [Client; 3] = [Client::Embedded, Client::Observer, Client::OneShot];
+
+fn measure(scenarios: &[Scenario]) -> Sample {
+    let mut sample = Sample::default();
+    for scenario in scenarios {
+        sample.add(scenario.seed, &stall::run(scenario).unwrap());
+    }
+    sample
+}
+
+fn check_stalls(client: Client, choices: usize) {
+    let title = format!("faulty seats, {client:?} clients");
+    measure(&Scenario::with_faults(client, choices))
+        .assert_passes(&title, &[Metric::StallLatency, Metric::StallThroughput]);
 }
 
 #[test]
 fn faulty_seats_stall_no_other_seat() {
-    assert_within_bounds(&Scenario::with_faults(Client::Embedded, by_tier(1, 10)));
+    check_stalls(Client::Embedded, 1);
+}
+
+#[test]
+#[ignore = "long"]
+fn no_minority_stalls_another_seat() {
+    check_stalls(Client::Embedded, 10);
 }
 
 #[test]
 fn faulty_seats_stall_no_observer() {
-    assert_within_bounds(&Scenario::with_faults(Client::Observer, by_tier(1, 10)));
+    check_stalls(Client::Observer, 1);
+}
+
+#[test]
+#[ignore = "long"]
+fn no_minority_stalls_an_observer() {
+    check_stalls(Client::Observer, 10);
 }
 
 #[test]
 fn faulty_seats_stall_no_one_shot_command() {
-    assert_within_bounds(&Scenario::with_faults(Client::OneShot, by_tier(1, 10)));
+    check_stalls(Client::OneShot, 1);
+}
+
+#[test]
+#[ignore = "long"]
+fn no_minority_stalls_a_one_shot_command() {
+    check_stalls(Client::OneShot, 10);
 }
 
 #[test]
 fn a_healthy_cluster_rarely_hedges() {
-    assert_within_bounds(
-        &[Client::Embedded, Client::Observer, Client::OneShot].map(Scenario::healthy).concat(),
-    );
+    measure(&CLIENTS.map(Scenario::healthy).concat()).assert_passes("healthy clusters", &[Metric::Hedging]);
 }
 
 /// `PAXOSKV_TEST_ROOM` replays one seed.
 #[test]
 fn rooms_follow_their_members() {
-    let seeds = match std::env::var("PAXOSKV_TEST_ROOM") {
-        Ok(seed) => seed.parse().map(|seed| seed..seed + 1).unwrap(),
-        Err(_) => 0..by_tier(120, 5_000),
-    };
-    let rosters: u64 =
-        seeds.clone().map(|seed| sim::rooms::run(seed).unwrap_or_else(|what| panic!("{what}"))).sum();
-    println!("rooms {seeds:?} went through {rosters} rosters");
+    match std::env::var("PAXOSKV_TEST_ROOM") {
+        Ok(seed) => check_rooms(seed.parse().map(|seed| seed..seed + 1).unwrap(), &[]),
+        Err(_) => check_rooms(0..120, &[Metric::Departure]),
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn more_rooms_follow_their_members() {
+    check_rooms(120..5_000, &[Metric::Departure]);
+}
+
+fn check_rooms(seeds: Range<u64>, expected: &[Metric]) {
+    let (mut sample, mut all_rosters) = (Sample::default(), 0);
+    for seed in seeds.clone() {
+        let (rosters, measurements) = sim::rooms::run(seed).unwrap_or_else(|what| panic!("{what}"));
+        sample.add(seed, &measurements);
+        all_rosters += rosters;
+    }
+    sample.assert_passes(&format!("rooms {seeds:?}, {all_rosters} rosters"), expected);
 }

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use clap::Parser;
 use paxoskv_core::Rules;
 use paxoskv_sim::sim::paths::Taken;
+use paxoskv_sim::sim::rates::Sample;
 use paxoskv_sim::sim::{self, plan};
 
 #[global_allocator]
@@ -16,19 +17,19 @@ static ALLOCATOR: sim::Allocator = sim::Allocator::new(mimalloc::MiMalloc);
 /// The number of schedules between two lines of progress.
 const PROGRESS: u64 = 20_000;
 
-/// Simulates whole clusters with faults, and checks what callers see.
+/// Simulates whole clusters with faults, and checks what clients see.
 #[derive(Parser)]
 struct Args {
     /// Run this seed alone; the last line is a digest of the run, the same every time.
     #[arg(long)]
     seed: Option<u64>,
-    /// Run schedules of all kinds, from the number `--from` on, for so long.
+    /// Run schedules of all kinds, from the number `--from` on, for this long.
     #[arg(long, default_value_t = 1.0)]
     minutes: f64,
     /// Stop before the schedule of this number.
     #[arg(long, default_value_t = u64::MAX, hide_default_value = true)]
     to: u64,
-    /// Run so many at once.
+    /// The number of threads.
     #[arg(long, default_value_t = 2)]
     jobs: u64,
     /// The number of the first schedule.
@@ -40,10 +41,10 @@ struct Args {
     /// Print the inputs of nodes and the answers of calls.
     #[arg(long, requires = "seed")]
     trace: bool,
-    /// Go on after a schedule has failed.
+    /// Continue after a schedule has failed.
     #[arg(long)]
     keep_going: bool,
-    /// Take this safety rule out, to see it missed.
+    /// Disable this rule, as a mutation test does.
     #[arg(long)]
     broken: Option<String>,
 }
@@ -67,8 +68,10 @@ fn one(seed: u64, rules: Rules, trace: bool) -> ExitCode {
     match sim::run_traced(seed, rules, trace) {
         Ok(report) => {
             println!("{report:?}");
-            println!("digest {:016x}", report.digest);
-            ExitCode::SUCCESS
+            let mut sample = Sample::default();
+            sample.add(seed, &report.measurements);
+            println!("{sample}digest {:016x}", report.digest);
+            if sample.failures().is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
         }
         Err(what) => {
             println!("{what}");
@@ -78,7 +81,7 @@ fn one(seed: u64, rules: Rules, trace: bool) -> ExitCode {
 }
 
 fn many(args: &Args, rules: Rules) -> ExitCode {
-    let paths = Mutex::new(Taken::default());
+    let (paths, sample) = (Mutex::new(Taken::default()), Mutex::new(Sample::default()));
     let (next, operations, failed) = (AtomicU64::new(args.from), AtomicU64::new(0), AtomicU64::new(0));
     let seed = |n| args.kind.map_or_else(|| plan::nth(n), |kind| (1 << kind) + n);
     let end = Instant::now() + Duration::from_secs_f64(args.minutes * 60.0);
@@ -97,6 +100,8 @@ fn many(args: &Args, rules: Rules) -> ExitCode {
                         Ok(report) => {
                             operations.fetch_add(report.operations as u64, Ordering::Relaxed);
                             *paths.lock().unwrap_or_else(PoisonError::into_inner) |= report.paths;
+                            let mut sample = sample.lock().unwrap_or_else(PoisonError::into_inner);
+                            sample.add(seed(n), &report.measurements);
                         }
                         Err(what) => {
                             println!("schedule {n}, {what}");
@@ -116,7 +121,9 @@ fn many(args: &Args, rules: Rules) -> ExitCode {
         operations.into_inner()
     );
     for path in paths.into_inner().unwrap_or_else(PoisonError::into_inner).missing() {
-        println!("no schedule came to this: {path}");
+        println!("no schedule reached this path: {path}");
     }
-    if failed > 0 { ExitCode::FAILURE } else { ExitCode::SUCCESS }
+    let sample = sample.into_inner().unwrap_or_else(PoisonError::into_inner);
+    print!("{sample}");
+    if failed > 0 || !sample.failures().is_empty() { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }

@@ -17,6 +17,7 @@
 //! | [`stall`] | latency and throughput of whole nodes while a minority of seats is faulty |
 //! | `steady` | memory and stores of whole nodes under a load that never pauses |
 //! | `times`, `cache` | the comparison with a new cluster that ends each schedule |
+//! | [`rates`] | how latency, shares and hedging are judged |
 //! | [`paths`] | which rare paths were taken |
 //! | [`oracle`] | what must never happen |
 
@@ -26,6 +27,7 @@ pub mod disk;
 pub mod oracle;
 pub mod paths;
 pub mod plan;
+pub mod rates;
 pub mod rooms;
 pub mod stall;
 mod steady;
@@ -42,7 +44,7 @@ use world::World;
 /// Counts the heap of each thread. Schedules of [steady load](plan::STEADY) need it as the global allocator.
 pub type Allocator = alloc_metrics::MetricAlloc<mimalloc::MiMalloc>;
 
-/// What a run came to.
+/// The result of a run that violated no invariant.
 #[derive(Clone, Debug)]
 pub struct Report {
     /// The same every time for one seed.
@@ -57,6 +59,8 @@ pub struct Report {
     pub seconds: u64,
     /// The rare paths that it took.
     pub paths: paths::Taken,
+    /// Its latencies and shares, for a [`rates::Sample`].
+    pub measurements: rates::Measurements,
 }
 
 /// Runs one seed with the rules given.

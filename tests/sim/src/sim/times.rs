@@ -3,13 +3,15 @@
 //! All times are in microseconds.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+
+use super::rates::{Measurements, Metric};
 
 /// The time from the end of faults and load until operations are timed.
 pub(super) const SETTLING: u64 = 5_000_000;
 
-/// The phases of Paxos by which a compaction may delay an operation.
-pub(super) const COMPACTION_PHASES: u64 = 12;
+const BACKOFF: u64 = 50_000;
+const BALLOT_PHASES: u64 = 2;
+const COMPACTION_PHASES: u64 = 12;
 
 /// The longest time of each kind of operation.
 #[derive(Default)]
@@ -20,19 +22,21 @@ impl Times {
         self.0.entry(what.into()).and_modify(|longest| *longest = time.max(*longest)).or_insert(time);
     }
 
-    /// No operation has taken much longer than in a `new` cluster. A used key may need ballots and a backoff where a
-    /// new one takes the fast path. Where compactions never stop, an operation may also wait for one.
+    /// Measures each operation against twice its time in a `new` cluster, plus the work that a new cluster never has:
+    /// a backoff and a ballot for a used key, and one compaction where those never stop.
     ///
     /// `phase` is the longest time of one phase of Paxos.
-    pub(super) fn compare(&self, new: &Self, phase: u64, has_compaction: bool) -> Result<(), String> {
-        let allowance = 50_000 + phase * if has_compaction { 2 + COMPACTION_PHASES } else { 2 };
+    pub(super) fn compare(&self, new: &Self, phase: u64, has_compaction: bool, into: &mut Measurements) {
+        let phases = BALLOT_PHASES + if has_compaction { COMPACTION_PHASES } else { 0 };
         for (what, &time) in &self.0 {
             let usual = new.0.get(what).copied().unwrap_or_default();
-            if time > 2 * usual + allowance {
-                let [time, usual] = [time, usual].map(Duration::from_micros);
-                return Err(format!("the past slows {what}: {time:?}, but {usual:?} in a new cluster"));
-            }
+            let limit = 2 * usual + BACKOFF + phases * phase;
+            into.record(
+                Metric::Recovery,
+                time,
+                limit,
+                format_args!("{what} takes {time} µs, and {usual} µs in a new cluster"),
+            );
         }
-        Ok(())
     }
 }

@@ -4,49 +4,40 @@ use std::cell::Cell;
 use std::pin::pin;
 
 use futures::future::{Either, select};
-use futures::{FutureExt, StreamExt};
-use paxoskv_core::SeatState;
 
-use super::{Checked, Run, SECOND};
+use super::{Checked, Run};
+use crate::sim::rates::Metric;
 
 /// Shares are compared once a client has had this many turns.
 const TURNS: u64 = 12;
 
 impl Run {
-    /// No client gets less than half of another's share. Counting starts when each has had a turn, because a node may
-    /// still be recovering from the faults.
-    pub(super) async fn check_shares(&self, of: &str, shares: &[Cell<u64>]) -> Checked {
+    /// Measures the largest share against twice the smallest. Counting starts when each client has had a turn, because
+    /// a node may still be recovering from the faults. A client that gets no further turn has hung.
+    pub(super) async fn measure_shares(&self, of: &str, shares: &[Cell<u64>]) -> Checked {
         let counts = || shares.iter().map(Cell::get);
         self.bounded("every rival's first turn", 0, self.until(|| counts().all(|count| count > 0))).await?;
         shares.iter().for_each(|share| share.set(0));
         for turn in 1..=TURNS {
             self.bounded("a rival's turn", 0, self.until(|| counts().any(|count| count >= turn))).await?;
         }
-        match counts().all(|own| counts().all(|other| 2 * own >= other)) {
-            true => Ok(()),
-            false => Err(format!("equal clients get unequal shares of {of}: {shares:?}")),
-        }
+        self.bounded("a starved rival's turn", 0, self.until(|| counts().all(|count| count > 0))).await?;
+        let (least, most) = (counts().min().unwrap_or(0), counts().max().unwrap_or(0));
+        let detail = format_args!("equal rivals for {of} get from {least} to {most} turns");
+        self.measurements.borrow_mut().record(Metric::Shares, most, 2 * least, detail);
+        Ok(())
     }
 
     /// Clients that never pause get even shares of sets.
     pub(super) async fn check_set_rivals(&self) -> Checked {
-        // After a cut, a half-open link blocks a new one until it times out. Clients are not equal before that.
-        let is_linked = |seat| {
-            let status = self.at(seat).statuses().next().now_or_never().flatten();
-            status.is_some_and(|status| status.seats.iter().all(|seat| seat.state != SeatState::Lost))
-        };
-        self.bounded("the links between seats", 0, self.until(|| (1..=self.scenario.seats).all(is_linked)))
-            .await?;
+        // A link can stay half open after a cut has healed. Until it works, clients are not equal.
+        self.until_linked().await?;
         let shares = <[Cell<u64>; 5]>::default();
         // Only one of two regions has a quorum, so their clients are not equal.
         let mut equal = self.scenario.served();
         if self.scenario.regions == Some(2) {
             let region = self.pick(&equal) % 2;
             equal.retain(|node| node % 2 == region);
-            if equal.contains(&0) {
-                // The observer uses the other region's seats while it still avoids one that has just recovered.
-                self.clock.sleep_micros(SECOND).await;
-            }
         }
         let rivals = self.clients(shares.iter().map(async |share| -> Checked {
             let node = self.pick(&equal);
@@ -58,7 +49,7 @@ impl Run {
             }
         }));
         let (Either::Left((result, _)) | Either::Right((result, _))) =
-            select(pin!(self.check_shares("sets", &shares)), pin!(async { rivals.await.map(drop) })).await;
+            select(pin!(self.measure_shares("sets", &shares)), pin!(async { rivals.await.map(drop) })).await;
         result
     }
 

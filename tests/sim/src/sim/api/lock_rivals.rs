@@ -20,7 +20,7 @@ enum Client {
 }
 
 impl Run {
-    /// A distant client's request finishes, and none of its equal rivals gets less than half of another's share.
+    /// Measures the shares of equal rivals, among which a distant client's request must then finish.
     pub(super) async fn check_lock_rivals(&self) -> Checked {
         let (mut near, target) =
             (self.scenario.served(), self.pick(&[Target::Lock("busy"), Target::Election]));
@@ -54,7 +54,7 @@ impl Run {
             Ok(())
         }));
         let checks = async {
-            self.check_shares("a lock", &shares).await?;
+            self.measure_shares("a lock", &shares).await?;
             self.conditions().faults.insert(Fault::Distant(far));
             self.bounded("a distant request among endless rivals", 0, self.take_turn(far, own)).await??;
             self.conditions().faults.remove(&Fault::Distant(far));

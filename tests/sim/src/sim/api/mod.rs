@@ -21,7 +21,7 @@
 //!
 //! The oracle sees only what clients were told. Holders must not overlap, tokens must rise, and a session must last its
 //! TTL and never return once gone. In the end every lock must be free, although sessions are still open. Some schedules
-//! then start rivals for one lock that never stop. None may get less than half of another's share, and a request from
+//! then start rivals for one lock that never stop. Their shares are measured, none may starve, and a request from
 //! 150 ms away must finish.
 //!
 //! Some schedules start with a rolling upgrade under contended sets, updates and locks. There, the current code stands
@@ -74,6 +74,7 @@ use paxoskv_core::memory::Network;
 use paxoskv_core::{Error, Session};
 
 use super::Report;
+use super::rates::Measurements;
 use super::times::Times;
 use aged::Aged;
 use keys::Keys;
@@ -109,6 +110,7 @@ struct Run {
     /// Whether the clients' work is over, so that their sessions are no longer renewed.
     is_idle: Cell<bool>,
     times: RefCell<Times>,
+    measurements: RefCell<Measurements>,
     violation: RefCell<Option<String>>,
     trace: bool,
 }
@@ -150,6 +152,7 @@ fn simulate<T: 'static>(
         is_settled: Cell::new(false),
         is_idle: Cell::new(false),
         times: RefCell::default(),
+        measurements: RefCell::default(),
         violation: RefCell::default(),
         scenario,
         clock,
@@ -175,6 +178,7 @@ fn simulate<T: 'static>(
         operations: tokens.len(),
         seconds: (now - start) / SECOND,
         paths,
+        measurements: run.measurements.take(),
     };
     Ok((value, report))
 }

@@ -40,7 +40,9 @@ impl Run {
         } else if episode >= 10 && self.scenario.is_calm() {
             self.time_failover(node).await?;
         }
-        self.times.take().compare(new, self.scenario.delays.phase(), self.scenario.has_compaction)
+        let (phase, has_compaction) = (self.scenario.delays.phase(), self.scenario.has_compaction);
+        self.times.take().compare(new, phase, has_compaction, &mut self.measurements.borrow_mut());
+        Ok(())
     }
 
     fn any_of_all(&self) -> usize {

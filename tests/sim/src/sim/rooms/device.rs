@@ -16,6 +16,7 @@ use paxoskv_core::room::{Action, Host, Millis, Policy, Seating};
 use paxoskv_core::storage::Batch;
 use paxoskv_core::{Cluster, Error, Settings, Statuses, Transport};
 
+use crate::sim::rates::{Measurements, Metric};
 use paxoskv_support::dice::{Dice, Stream, Streams};
 use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer};
 
@@ -31,6 +32,7 @@ pub(super) struct World {
     pub(super) policy: Policy,
     /// The linked nodes' addresses, and whether each has a store. This takes the place of signalling.
     pub(super) nodes: RefCell<Vec<(String, bool)>>,
+    pub(super) measurements: RefCell<Measurements>,
     pub(super) log: RefCell<Vec<String>>,
 }
 
@@ -49,6 +51,16 @@ impl World {
 
     pub(super) async fn sleep(&self, time: Millis) {
         self.clock.sleep_micros(time * 1_000).await;
+    }
+
+    pub(super) fn measure(&self, what: &str, time: Millis, limit: Millis) {
+        self.log(format_args!("{what} takes {time} ms"));
+        self.measurements.borrow_mut().record(
+            Metric::Departure,
+            time,
+            limit,
+            format_args!("{what} takes {time} ms"),
+        );
     }
 
     fn spectators(&self) -> u32 {

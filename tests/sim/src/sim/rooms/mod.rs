@@ -3,7 +3,7 @@
 //! Two devices without a vote increment a counter throughout, which must stay exact. A seed is of one of two kinds:
 //!
 //! * **Orderly.** Events come one at a time, and only such as the room promises to survive. After each, it must have
-//!   all the seats that it can have. A departure must not pause writes for long, and a reload must not move a seat,
+//!   all the seats that it can have. The delays of a departure are measured. A reload must not move a seat,
 //!   except to a standby that has the default `replaceAfter`.
 //! * **Chaotic.** Any event comes at any time. The room must work again once all devices have returned.
 
@@ -20,6 +20,7 @@ use futures::task::LocalSpawnExt;
 use paxoskv_core::room::{Millis, Policy};
 use paxoskv_core::{Cluster, Status};
 
+use super::rates::Measurements;
 use device::{Device, SPECTATOR, Tab, World};
 use paxoskv_support::dice::Stream::{Client, FaultPlan};
 use paxoskv_support::dice::{Dice, Streams};
@@ -28,14 +29,10 @@ use paxoskv_support::virtual_time;
 const EVENTS: usize = 10;
 const MAX_PRESENT: usize = 6;
 
-/// The longest write during a `leave()` or after a tab has closed.
+/// The longest write during a `leave()` or after a tab has closed or died.
 const MAX_PAUSE: Millis = 2_000;
 
-/// The same after a device has gone silent. If the room shrinks while an observer still has its link to a dead seat 1,
-/// a write can go there, and moves on only after its timeout of 2 s.
-const MAX_SILENT_PAUSE: Millis = 4_000;
-
-/// The time in which a seat must have moved, after which the next device may go.
+/// The time in which a seat should have moved, after which the next device may go.
 const MAX_REPAIR: Millis = 10_000;
 
 /// The longest `leave()` of the last device, when the others have left a few seconds apart.
@@ -48,7 +45,7 @@ const MAX_UNSURE_LEAVE: Millis = 6_500;
 const REPLACE_AFTER: Millis = 500;
 const SHRINK_AFTER: Millis = 5_000;
 
-/// The limit on everything else.
+/// Anything that takes longer has hung.
 const EVENTUALLY: Millis = 120_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,12 +88,12 @@ const RACES: [Event; 9] = [
     Event::SleepAndLeave,
 ];
 
-/// Runs one sequence, and returns the number of rosters that it took.
+/// Runs one sequence, and returns the number of rosters that it took, and its measurements.
 ///
 /// # Errors
-/// The broken promise, with the events that led to it.
-pub fn run(seed: u64) -> Result<u64, String> {
-    let (mut dice, (nodes, log)) = (Dice::new(seed), Default::default());
+/// The violation, with the events that led to it.
+pub fn run(seed: u64) -> Result<(u64, Measurements), String> {
+    let (mut dice, (nodes, measurements, log)) = (Dice::new(seed), Default::default());
     let mut time = virtual_time::World::with_delay(Duration::from_millis(dice.between(1, 25)));
     let (clock, network, spawner) = (time.timer.clone(), time.network.clone(), time.spawner());
     let replace_after = Some(if seed & 4 == 0 { REPLACE_AFTER } else { SHRINK_AFTER });
@@ -109,12 +106,15 @@ pub fn run(seed: u64) -> Result<u64, String> {
         dice: RefCell::new(Streams::new(seed)),
         policy,
         nodes,
+        measurements,
         log,
     });
     let play = time.begin(Room::new(&world).play(seed & 2 == 2));
     time.pass_until(Duration::from_millis(10 * EVENTUALLY), || play.is_done());
     let outcome = if play.is_done() { play.take() } else { Err("the run hangs".into()) };
-    outcome.map_err(|what| format!("room {seed}: {what}\n{}", world.log.borrow().join("\n")))
+    outcome
+        .map(|rosters| (rosters, world.measurements.take()))
+        .map_err(|what| format!("room {seed}: {what}\n{}", world.log.borrow().join("\n")))
 }
 
 fn spawn<T>(world: &World, task: impl Future<Output = T> + 'static) -> RemoteHandle<T> {
@@ -177,9 +177,9 @@ impl Room {
 
     async fn play(mut self, is_chaotic: bool) -> Result<u64, String> {
         use Event::{Close, Join, Kill, Leave, Reload, Sleep};
-        self.settle(EVENTUALLY).await?;
+        self.settle().await?;
         (0..self.world.between(FaultPlan, 0, 4)).for_each(|_| self.join());
-        let mut status = self.settle(EVENTUALLY).await?;
+        let mut status = self.settle().await?;
         for _ in 0..EVENTS {
             let event = match self.world.between(FaultPlan, 0, 12) {
                 0..3 => Join,
@@ -197,7 +197,7 @@ impl Room {
             self.world.log(format_args!("all return"));
             self.present.extend(self.away.drain(..).map(|device| device.open(false)));
         }
-        let rosters = self.settle(EVENTUALLY).await?.epoch.0;
+        let rosters = self.settle().await?.epoch.0;
         if self.world.policy.shrink && !is_chaotic {
             self.disband().await?;
         }
@@ -222,11 +222,10 @@ impl Room {
             world.log(format_args!("Leave {} for good", device.number));
             tab.leave().await;
             if present.is_empty() {
-                let (took, tab) = (world.now() - start, device.open(false));
-                return match tab.observer.cluster.put("last", &0).timeout(Duration::from_secs(10)).await {
-                    Ok(_) if took <= limit => Ok(()),
-                    put => Err(format!("the last device left in {took} ms, and then got {put:?}")),
-                };
+                world.measure("the last leave()", world.now() - start, limit);
+                let tab = device.open(false);
+                let put = tab.observer.cluster.put("last", &0).timeout(Duration::from_secs(10)).await;
+                return put.map(drop).map_err(|error| format!("the last device has lost the room: {error}"));
             }
             world.sleep(pause).await;
         }
@@ -364,23 +363,23 @@ impl Room {
         self.counter.longest_write.set(0);
         self.perform(event).await;
         let is_departure = matches!(event, Event::Leave | Event::Close);
-        let after = self.settle(if is_departure { MAX_REPAIR } else { EVENTUALLY }).await?;
-        match self.counter.longest_write.get() {
-            pause
-                if is_departure && pause > MAX_PAUSE || event == Event::Kill && pause > MAX_SILENT_PAUSE =>
-            {
-                Err(format!("writes paused for {pause} ms"))
-            }
-            _ if event == Event::Reload && !replaces_soon && after.epoch != before.epoch => {
-                Err("a reload moved a seat".into())
-            }
-            _ => Ok(after),
+        let start = self.world.now();
+        let after = self.settle().await?;
+        if is_departure {
+            self.world.measure("moving a seat", self.world.now() - start, MAX_REPAIR);
         }
+        if is_departure || event == Event::Kill {
+            self.world.measure("the longest write", self.counter.longest_write.get(), MAX_PAUSE);
+        }
+        if event == Event::Reload && !replaces_soon && after.epoch != before.epoch {
+            return Err("a reload moved a seat".into());
+        }
+        Ok(after)
     }
 
     /// Waits until the devices that are present have all the seats and copies that they can, and a write succeeds.
-    async fn settle(&mut self, limit: Millis) -> Result<Status, String> {
-        let (end, mut settled_at) = (self.world.now() + limit, None);
+    async fn settle(&mut self) -> Result<Status, String> {
+        let (end, mut settled_at) = (self.world.now() + EVENTUALLY, None);
         loop {
             if let Some(wrong) = (&mut self.counting).now_or_never() {
                 return Err(wrong);

@@ -1,8 +1,10 @@
 //! Whole nodes in virtual time, to show that a faulty minority of seats stalls no client.
 //!
+//! Every request must succeed. These limits are judged as [rates](super::rates):
+//!
 //! * No request takes more than 100 ms on loopback, or 8 round trips on distant links.
 //! * From 0.5 s after the fault, throughput is at least half of what it was.
-//! * Without a fault, fewer than 1 % of requests are hedged.
+//! * Without a fault, at most 1 % of requests are hedged.
 //!
 //! Nodes run on CPUs of limited capacity, with jitter, and distant links have 50 ms of delay. One of three seats, or
 //! two of five, are frozen, cut off in one or both directions, or take 200 ms per sync. Seats, observers and one-shot
@@ -26,6 +28,7 @@ use paxoskv_core::memory::{MemoryStorage, Network};
 use paxoskv_core::storage::Batch;
 use paxoskv_core::{Cluster, Timer};
 
+use crate::sim::rates::{Measurements, Metric};
 use clients::Worker;
 use hardware::Shared;
 use paxoskv_support::dice::Dice;
@@ -58,8 +61,8 @@ struct Run {
 /// Runs a scenario, and returns what it measured.
 ///
 /// # Errors
-/// The bound that was exceeded, or the request that failed.
-pub fn run(scenario: &Scenario) -> Result<String, String> {
+/// The request that failed.
+pub fn run(scenario: &Scenario) -> Result<Measurements, String> {
     let mut world = World::with_delay(scenario.links.delay());
     let hardware = Shared::new(scenario.clone(), world.timer.clone());
     let timing = hardware.clone();
@@ -109,7 +112,7 @@ impl Run {
         Ok(cluster)
     }
 
-    async fn measure(self) -> Checked<String> {
+    async fn measure(self) -> Checked<Measurements> {
         let Scenario { seats, client, clients, workload, fault, seed, .. } = self.scenario;
         let seats = (1..=seats).map(|seat| self.start_node(Some(seat))).collect::<Checked<Vec<_>>>()?;
         self.clock.sleep_micros(5_000_000).await;
@@ -153,7 +156,7 @@ impl Run {
         Ok(())
     }
 
-    async fn measure_fault(&self, workers: Vec<Worker>) -> Checked<String> {
+    async fn measure_fault(&self, workers: Vec<Worker>) -> Checked<Measurements> {
         let Scenario { links, is_cold, lasts, .. } = self.scenario;
         // Contending clients need longer to visit the keys of all seats.
         let is_uneven = (links, self.scenario.workload) == (Links::Loopback, Workload::Contended);
@@ -175,21 +178,29 @@ impl Run {
         let at = at.as_secs_f64() - fault_at.as_secs_f64();
         let count = |from| requests.iter().filter(|(_, end)| (from..from + window).contains(end)).count();
         let (before, after) = (count(start), windows.map(count));
-        let measured = format!("slowest {slowest:.0?} at {at:+.3} s, throughput {before} then {after:?}");
-        let has_recovered = is_cold || after.iter().all(|after| 2 * after >= before);
-        if slowest <= links.latency_limit() && has_recovered { Ok(measured) } else { Err(measured.into()) }
+        let (mut measurements, scenario) = (Measurements::default(), &self.scenario);
+        let [time, limit] = [slowest, links.latency_limit()].map(|time| time.as_micros() as u64);
+        let detail = format_args!("a request at {at:+.3} s takes {slowest:.0?} in {scenario:?}");
+        measurements.record(Metric::StallLatency, time, limit, detail);
+        if !is_cold {
+            let least = after.into_iter().min().unwrap_or(0);
+            let detail = format_args!("{before} requests per window, then {after:?} in {scenario:?}");
+            measurements.record(Metric::StallThroughput, before as u64, 2 * least as u64, detail);
+        }
+        Ok(measurements)
     }
 
     /// No key is contended, so each ballot and each repeated request is a hedge, or has skipped a healthy home seat.
-    async fn measure_hedging(&self, workers: Vec<Worker>, seats: &[Cluster]) -> Checked<String> {
+    async fn measure_hedging(&self, workers: Vec<Worker>, seats: &[Cluster]) -> Checked<Measurements> {
         let tries = || seats.iter().map(Cluster::counters).map(|c| c.requests + c.ballots).sum::<u64>();
-        let (before, start, wanted) = (tries(), self.clock.now(), 1_000 + 5 * workers.len());
+        let (before, wanted) = (tries(), 1_000 + 5 * workers.len());
         let pause = || (self.requests.borrow().len() < wanted).then_some(Duration::ZERO);
         try_join_all(workers.into_iter().map(|worker| self.work(worker, pause))).await?;
         let requests = self.requests.borrow().len() as u64;
         let hedged = tries() - before - requests;
-        let measured =
-            format!("{hedged} of {requests} requests hedged within {:.0?}", self.clock.now() - start);
-        if hedged * 100 < requests { Ok(measured) } else { Err(measured.into()) }
+        let mut measurements = Measurements::default();
+        let detail = format_args!("{hedged} of {requests} requests are hedged in {:?}", self.scenario);
+        measurements.record(Metric::Hedging, 100 * hedged, requests, detail);
+        Ok(measurements)
     }
 }

@@ -108,7 +108,8 @@ const WORKLOADS: [Workload; 6] = [
 /// One run.
 #[derive(Clone, Debug)]
 pub struct Scenario {
-    pub(super) seed: u64,
+    /// The seed of its jitter and entropy.
+    pub seed: u64,
     pub(super) seats: u8,
     pub(super) links: Links,
     pub(super) client: Client,

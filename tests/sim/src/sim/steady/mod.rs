@@ -18,6 +18,7 @@ use futures::StreamExt;
 use paxoskv_core::{Cluster, Timer};
 
 use super::Report;
+use super::rates::Measurements;
 use super::times::{SETTLING, Times};
 use fleet::{Fleet, SPARE};
 use paxoskv_support::dice::Stream;
@@ -88,8 +89,8 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
         answered += rounds.iter().sum::<u32>() as usize;
         periods.push(period);
     }
-    compare(&periods[(periods.len() - 1) / 2], &periods[periods.len() - 1])
-        .and_then(|()| check_times(&mut fleet, &nodes, seed))
+    let measurements = compare(&periods[(periods.len() - 1) / 2], &periods[periods.len() - 1])
+        .and_then(|()| measure_times(&mut fleet, &nodes, seed))
         .map_err(|what| format!("{what}\nplan: {fault:?} at seat {seat}"))?;
     let (steps, seconds, paths) =
         (fleet.world.steps, fleet.world.timer.now().as_secs(), super::paths::Taken::default());
@@ -100,15 +101,23 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
         operations: answered,
         seconds,
         paths,
+        measurements,
     })
 }
 
 /// Ends the load, and compares the observer's times with those in a new cluster.
-fn check_times(fleet: &mut Fleet, nodes: &[Cluster], seed: u64) -> Result<(), String> {
+fn measure_times(fleet: &mut Fleet, nodes: &[Cluster], seed: u64) -> Result<Measurements, String> {
     fleet.is_idle.set(true);
     let mut new = Fleet::new(seed);
     let new_nodes: Vec<Cluster> = (1..=OBSERVER).map(|node| new.start(node)).collect();
-    time_work(fleet, nodes)?.compare(&time_work(&mut new, &new_nodes)?, 2 * fleet.delay, true)
+    let mut measurements = Measurements::default();
+    time_work(fleet, nodes)?.compare(
+        &time_work(&mut new, &new_nodes)?,
+        2 * fleet.delay,
+        true,
+        &mut measurements,
+    );
+    Ok(measurements)
 }
 
 fn time_work(fleet: &mut Fleet, nodes: &[Cluster]) -> Result<Times, String> {

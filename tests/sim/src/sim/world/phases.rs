@@ -49,7 +49,7 @@ impl World {
             world.lingering_lease().or_else(|| world.lagging_watcher()).or_else(|| world.lagging_seat())
         })?;
         self.check_history()?;
-        self.check_times(idle_since)?;
+        let measurements = self.measure_times(idle_since)?;
         Ok(Report {
             digest: self.digest,
             steps: self.steps,
@@ -57,6 +57,7 @@ impl World {
             operations: self.clients.operations(),
             seconds: self.now / SECOND,
             paths: self.paths,
+            measurements,
         })
     }
 

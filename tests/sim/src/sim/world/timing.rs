@@ -12,7 +12,8 @@ use super::history::{LOCK, id};
 use super::{Micros, World};
 use crate::sim::cache::Cache;
 use crate::sim::plan::{LATE_ANSWERS, Plan};
-use crate::sim::times::{COMPACTION_PHASES, SETTLING, Times};
+use crate::sim::rates::Measurements;
+use crate::sim::times::{SETTLING, Times};
 use paxoskv_support::dice::Stream;
 
 const STOPWATCH: Stream = Stream::Other("stopwatch", 0);
@@ -63,7 +64,7 @@ fn new_times(plan: &Plan, seats: u8) -> Result<&'static Times, String> {
 impl World {
     /// Times the operations at any host: on the lock, on two of the schedule's keys, and on an unused one, since the
     /// others may be write-once.
-    pub(super) fn check_times(&mut self, idle_since: Micros) -> Result<(), String> {
+    pub(super) fn measure_times(&mut self, idle_since: Micros) -> Result<Measurements, String> {
         self.run_until(idle_since + SETTLING)?;
         // Of two stores that were given one seat, one is turned away for good.
         let votes =
@@ -78,15 +79,13 @@ impl World {
         let seats =
             self.hosts[host].status.as_ref().and_then(|status| u8::try_from(status.cluster_size).ok());
         let new = new_times(&self.plan, seats.ok_or("a host serves without a status")?)?;
-        self.stopwatch.times.compare(new, self.phase(), self.plan.forget > 0)
+        let mut measurements = Measurements::default();
+        self.stopwatch.times.compare(new, self.phase(), self.plan.forget > 0, &mut measurements);
+        Ok(measurements)
     }
 
     fn phase(&self) -> Micros {
         2 * (self.plan.delay + self.plan.distance(0, 1) + self.plan.write)
-    }
-
-    fn latest_epoch(&self) -> u64 {
-        self.hosts.iter().filter_map(|host| Some(host.status.as_ref()?.epoch.0)).max().unwrap_or(0)
     }
 
     fn time_operations(&mut self, host: usize, keys: &[u64]) -> Result<(), String> {
@@ -203,7 +202,7 @@ impl World {
         input: impl FnOnce(CallId) -> Input,
         answer: impl Fn(&mut Stopwatch) -> Option<T>,
     ) -> Result<T, String> {
-        let (call, started, epoch) = (self.clients.next_call(), self.now, self.latest_epoch());
+        let (call, started) = (self.clients.next_call(), self.now);
         self.stopwatch.call = Some(call);
         self.input(host, input(call))?;
         loop {
@@ -211,10 +210,7 @@ impl World {
                 if self.trace {
                     println!("{:>9} host {host}: {what} takes {} µs", self.now, self.now - started);
                 }
-                // Some plans compact without a break, and the comparison allows for only one compaction.
-                let further =
-                    self.latest_epoch().saturating_sub(epoch + 1) * COMPACTION_PHASES * self.phase();
-                self.stopwatch.times.record(what, (self.now - started).saturating_sub(further));
+                self.stopwatch.times.record(what, self.now - started);
                 return Ok(answer);
             }
             let next = self.queue.keys().next().map(|(at, _)| *at).filter(|at| *at < started + TIMEOUT);
