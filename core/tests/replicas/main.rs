@@ -26,6 +26,7 @@ mod learning;
 mod listings;
 mod node;
 mod overlaps;
+mod pauses;
 mod progress;
 mod quota;
 mod replacing;
