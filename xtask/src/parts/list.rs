@@ -136,7 +136,7 @@ fn browsers(name: &'static str, run: Run) -> Part {
 
 fn javascript() -> Vec<Part> {
     let web = |name, run| Part::new(name, run).reads(PRODUCT).reads(&["tests/compat", "core/tests", "web"]);
-    let node = |name, run| web(name, run).after(&["build/examples"]);
+    let node = |name, run| web(name, run).after(&["build/examples"]).queue(Queue::Waiting);
     let wasm = |name, run| web(name, run).after(&["build/wasm-tests"]).reads(&["tests/support"]);
     let in_browsers = [Tools(BROWSERS), Tools(&[WASM_PACK])];
     vec![
@@ -166,8 +166,14 @@ fn javascript() -> Vec<Part> {
 }
 
 fn long() -> Vec<Part> {
-    let python =
-        |name, run| e2e(name, run).needs(NAMESPACES).needs(&[SCRIPTS]).reads(&["integrations"]).reads(MANUAL);
+    let python = |name, run| {
+        e2e(name, run)
+            .needs(NAMESPACES)
+            .needs(&[SCRIPTS])
+            .reads(&["integrations"])
+            .reads(MANUAL)
+            .queue(Queue::Waiting)
+    };
     let released = |name, run| browsers(name, run).needs(NAMESPACES).after(&["build/rust-tabs"]);
     let releases = ["build/other-packages", "build/old-releases"];
     vec![

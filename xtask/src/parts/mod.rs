@@ -144,7 +144,7 @@ fn run_queues(parts: &[&Part], run: impl Fn(usize, &Part) -> Row + Sync) -> Vec<
         }
     };
     std::thread::scope(|scope| {
-        for queue in [Queue::Tests, Queue::Packages, Queue::Builds] {
+        for queue in [Queue::Tests, Queue::Waiting, Queue::Packages, Queue::Builds] {
             scope.spawn(move || work(queue));
         }
     });

@@ -6,11 +6,13 @@ use crate::tools::needs::Need;
 /// of Cargo's share a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Queue {
-    /// At normal priority. The other queues use the CPU time that this one leaves idle.
+    /// Most tests. Their output is printed as it comes.
     Tests,
-    /// Builds of the npm package, and of others like it.
+    /// Tests that mostly wait, and use no fixed port.
+    Waiting,
+    /// Builds of the npm package and its kin, in the CPU time that tests leave idle.
     Packages,
-    /// Other builds, and lints.
+    /// Other builds and the lints, in the CPU time that is still idle.
     Builds,
 }
 

@@ -114,7 +114,7 @@ impl Runner {
 /// Builds must not delay the processes of tests, which have timeouts. Linux has a policy for that.
 fn at_priority_of(queue: Queue, program: &Path) -> Command {
     const IDLE: [&str; 3] = ["chrt", "--idle", "0"];
-    if queue == Queue::Tests || !cfg!(unix) {
+    if matches!(queue, Queue::Tests | Queue::Waiting) || !cfg!(unix) {
         return command(program);
     }
     let mut nice = command("nice");

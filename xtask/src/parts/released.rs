@@ -5,13 +5,15 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use tempfile::TempDir;
+
 use super::binaries::Tier;
 use super::known_failures::{self, in_libtest, in_tap};
 use super::{e2e, wasm};
-use crate::files::{empty_directory, read};
+use crate::files::{empty_directory, failed, read};
 use crate::history::{self, SCRIPTS_VARIABLE};
 use crate::package;
-use crate::run::{all_errors, command, root, run, run_tests};
+use crate::run::{all_errors, command, root, run, run_tests, target};
 
 /// What the release's tree gets from today's: the product, and the installed tools.
 const LINKED: &[&str] = &[
@@ -32,12 +34,14 @@ const MOVED: [(&str, &str); 2] = [("tests/tests", "tests/e2e"), ("tests/e2e/brow
 pub(super) struct Suite {
     commit: &'static str,
     tree: PathBuf,
+    /// Holds the tree. Each part has its own, because several run at once.
+    _directory: TempDir,
 }
 
 impl Suite {
     pub(super) fn of(commit: &'static str) -> Result<Self, String> {
-        let tree = history::folder().join(commit).join("suite");
-        empty_directory(&tree)?;
+        let directory = TempDir::with_prefix_in("suite-", target()).map_err(failed(&target()))?;
+        let tree = directory.path().join(&commit[..8]);
         history::extract(commit, &tree)?;
         let link = |to: PathBuf, path| run(command("ln").arg("-s").arg(to).arg(tree.join(path)));
         for path in LINKED {
@@ -49,7 +53,7 @@ impl Suite {
         // The server of the wasm test runner does not follow links out of its directory.
         empty_directory(&tree.join("web/js"))?;
         package::copy_all(&root().join("web/js"), &tree.join("web/js"))?;
-        Ok(Self { commit, tree })
+        Ok(Self { commit, tree, _directory: directory })
     }
 
     pub(super) fn all(&self) -> Result<(), String> {
