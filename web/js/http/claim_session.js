@@ -46,6 +46,13 @@ export class Outage extends HttpError {
   }
 }
 
+/** @type {(nodes: Nodes, send: Send) => Promise<Grant>} A grant shows that only the parameters were refused. */
+async function sendAfterRefusal(nodes, send) {
+  const grant = await send();
+  fallBack(nodes);
+  return grant;
+}
+
 /** @type {(opener: Opener, send: Send, signal?: AbortSignal) => Promise<Grant>} Has the node open the session. */
 async function sendWithoutSession(opener, send, signal) {
   try {
@@ -107,7 +114,7 @@ export async function inClaimSession(nodes, options, send) {
     return await granted;
   } catch (error) {
     if (isUnknownParameter(error)) fallBack(nodes);
-    if (isRefusal(error)) return send();
+    if (isRefusal(error)) return sendAfterRefusal(nodes, send);
     if (!(error instanceof HttpError) || error.code !== "LeaseEnded") throw error;
     // The client was paused or cut off, or a thief has ended the request. The caller queues again.
     if (options.queues) throw new HttpError({ code: "Taken", detail: "the wait was interrupted" }, error.status);
@@ -122,13 +129,14 @@ export async function inClaimSession(nodes, options, send) {
  * @type {(nodes: Nodes, send: Send) => Promise<Grant>}
  */
 export async function inRenewedSession(nodes, send) {
+  if (fallsBack(nodes)) return send();
   try {
-    if (!fallsBack(nodes)) return await send({ renew: "false" });
+    return await send({ renew: "false" });
   } catch (error) {
     if (isUnknownParameter(error)) fallBack(nodes);
     if (!isRefusal(error)) throw error;
   }
-  return send();
+  return sendAfterRefusal(nodes, send);
 }
 
 /**

@@ -263,7 +263,9 @@ export async function lock(nodes, name, options, task) {
   const { mode = "exclusive", ifAvailable } = options;
   const claim = claimOf("locks", name);
   const acquired = await acquire(nodes, claim, options).catch((error) => {
-    if (!ifAvailable || error?.code !== "Taken") throw error;
+    // After an unanswered attempt, the lock may be taken by this very call.
+    const isOwn = error?.outcomeUnknown && options.session === undefined;
+    if (!ifAvailable || error?.code !== "Taken" || isOwn) throw error;
   });
   if (!acquired) return task(null);
   const { held, isOver } = acquired;

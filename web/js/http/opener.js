@@ -36,7 +36,12 @@ export const age = (sent) => Math.max(performance.now() - sent.steady, Date.now(
 
 export class Opener {
   #nodes;
-  /** @type {"unknown" | "open" | "blocked"} Calls wait briefly for an unknown route, and never for a blocked one. */
+  /**
+   * Calls wait briefly for an unknown route, and never for a blocked one. An interrupted one was open until its last
+   * request, which may only have met a node that failed.
+   *
+   * @type {"unknown" | "open" | "interrupted" | "blocked"}
+   */
   #route = "unknown";
   /** When the last request was sent, by the steady clock. */
   #triedAt = 0;
@@ -56,6 +61,7 @@ export class Opener {
   /** Records that a node has answered a claim for which `open` had failed, so the cause was not an outage. */
   noteBypass() {
     if (this.#route === "unknown") this.#route = "blocked";
+    if (this.#route === "interrupted") this.#route = "unknown";
   }
 
   /**
@@ -66,7 +72,7 @@ export class Opener {
    */
   async open(options) {
     if (this.#route === "open") return this.#openKnown(options);
-    if (this.#route === "unknown") return this.#openUnknown(options);
+    if (this.#route !== "blocked") return this.#openUnknown(options);
     if (performance.now() - this.#triedAt >= FALLBACK) this.#openSpare(undefined);
     return undefined;
   }
@@ -133,7 +139,7 @@ export class Opener {
         throw Object.assign(error, { outcomeUnknown: false });
       }
     }
-    if (this.#route === "open") this.#route = "unknown";
+    if (this.#route === "open") this.#route = "interrupted";
     return undefined;
   }
 

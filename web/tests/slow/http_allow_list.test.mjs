@@ -71,9 +71,29 @@ describe("a claim does without its session", SUITE, () => {
 describe("a claim", SUITE, () => {
   test("does without parameters that a gateway refuses", async (t) => {
     const filter = (response, url) => (/renew=|request=/.test(url) ? fromProxy(403) : grant)(response);
-    const { client } = await behindProxy(t, grant, filter);
-    assert.equal(await client.lock("l", tokenOf), GRANT.token);
-    assert.equal(await client.lock("l", { session: await client.openSession() }, tokenOf), GRANT.token);
+    for (const optionsFor of [() => ({}), async (client) => ({ session: await client.openSession() })]) {
+      const { client, claims } = await behindProxy(t, grant, filter);
+      const options = await optionsFor(client);
+      for (const name of ["a", "b"]) assert.equal(await client.lock(name, options, tokenOf), GRANT.token);
+      assert.equal(claims.filter((url) => url.includes("/locks/b")).length, 1);
+    }
+  });
+
+  test("does not take its own lost grant for a rival's", async (t) => {
+    const { client, routes } = await behindProxy(t, fromProxy(404), (response) => {
+      routes.other = fromNode({ status: 409, code: "Taken" });
+      fromProxy(502)(response);
+    });
+    await assert.rejects(client.lock("l", { ifAvailable: true, timeout: 30_000 }, Boolean), { outcomeUnknown: true });
+  });
+
+  test("has a session again after one failure of a route that worked", async (t) => {
+    const { client, routes, claims } = await behindProxy(t, grant);
+    for (const open of [grant, fromProxy(502), grant]) {
+      routes.open = open;
+      await client.lock("l", tokenOf);
+    }
+    assert.match(claims.at(-1), /request=own/);
   });
 
   test("outlasts an outage, and keeps its session", async (t) => {
