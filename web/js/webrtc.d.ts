@@ -46,8 +46,8 @@ export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   /** How long a link may be silent before its device counts as absent. Default: 4,000. */
   peerTimeout?: Milliseconds | undefined;
   /**
-   * Your own {@link Room.memberId}, of up to 128 characters. Tabs with one ID all get broadcasts. Each lists itself in
-   * `presence`, and other members list the latest that has a value.
+   * Your own {@link Room.memberId}, of up to 128 characters. Tabs with one ID all get broadcasts, but `presence` lists
+   * only the latest that has a value.
    */
   memberId?: string | undefined;
   /** Replaces IndexedDB. A device has one store per room, so the hook's `seat` is always 1. */

@@ -65,12 +65,8 @@ export class Members {
     return byAge.map(({ id, memberId, value }) => ({ id, memberId, value, isSelf: id.startsWith(`${this.#self}.`) }));
   }
 
-  /** @returns {ListedMember[]} One node for each `memberId`: this tab, or else the latest to join. */
+  /** @returns {ListedMember[]} Of the nodes with one `memberId`, only the latest to join. */
   list() {
-    const all = this.all();
-    const own = all.filter(({ isSelf }) => isSelf).at(-1);
-    // Sorting before the substitution keeps the order the same on every device.
-    const latest = [...new Map(all.map((member) => [member.memberId, member])).values()].sort(byId);
-    return latest.map((member) => (member.memberId === own?.memberId ? own : member));
+    return [...new Map(this.all().map((member) => [member.memberId, member])).values()].sort(byId);
   }
 }

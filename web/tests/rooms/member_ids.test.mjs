@@ -26,10 +26,10 @@ describe("two devices with one memberId", { concurrency: true, timeout: 240_000 
     }
   });
 
-  test("each lists itself, and others list the later", async (t) => {
+  test("all devices list the later", async (t) => {
     const { host, earlier, later } = await twins(t);
     await Promise.all([earlier.presence.set("earlier"), later.presence.set("later")]);
-    assert.deepEqual(await listed(earlier), [["earlier", true]]);
+    assert.deepEqual(await listed(earlier), [["later", false]]);
     assert.deepEqual(await listed(later), [["later", true]]);
     assert.deepEqual(await listed(host), [["later", false]]);
     await later.leave();
