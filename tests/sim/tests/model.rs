@@ -15,15 +15,15 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// The most steps in a search that has to finish: of a whole world, or for a counterexample.
 const MOST_STEPS: usize = 1_600_000;
 
-/// The time limit of a search that need not finish.
-const TIME: Duration = Duration::from_secs(60);
+/// Searches end at their number of states, so that a busy machine checks as much as an idle one.
+const TIME: Duration = Duration::from_hours(24);
 
 /// Breadth-first search sees all nearby states, and depth-first search follows operations to their end.
 const BOTH: &[Search] = &[Search::Breadth, Search::Depth];
 
-/// `ONLY=name` selects one world or rule. `STEPS=1` prints the counterexamples.
+/// `PAXOSKV_TEST_ONLY=name` selects one world or rule. `STEPS=1` prints the counterexamples.
 fn wanted(name: &str) -> bool {
-    std::env::var("ONLY").map_or(true, |only| name.contains(&only))
+    std::env::var("PAXOSKV_TEST_ONLY").map_or(true, |only| name.contains(&only))
 }
 
 fn summary(name: &str, explored: &Explored, started: Instant) -> String {
@@ -49,9 +49,8 @@ fn check_worlds(worlds: impl Iterator<Item = Plan>, states: usize, exhaustive: &
         let mut seen = Vec::new();
         for &search in if plan.whole { exhaustive } else { BOTH } {
             let started = Instant::now();
-            // An exhaustive search must finish on a busy machine too.
-            let (states, time) = if plan.whole { (MOST_STEPS, 5 * TIME) } else { (states, TIME) };
-            let found = explore(Small::new(Rules::default(), plan), search, states, time);
+            let states = if plan.whole { MOST_STEPS } else { states };
+            let found = explore(Small::new(Rules::default(), plan), search, states, TIME);
             println!("{}, {search:?}", summary(plan.name, &found, started));
             if let Some((what, steps)) = found.wrong {
                 panic!("{}: {what}\n{}", plan.name, steps.join("\n"));

@@ -103,7 +103,18 @@ const CLIENTS: [Client; 3] = [Client::Embedded, Client::Observer, Client::OneSho
 fn measure(scenarios: &[Scenario]) -> Sample {
     let mut sample = Sample::default();
     for scenario in scenarios {
-        sample.add(scenario.seed, &stall::run(scenario).unwrap());
+        let measurements = stall::run(scenario).unwrap();
+        sample.add(scenario.seed, &measurements);
+        // Each scenario is a different configuration, so a rate alone would excuse one that is always slow.
+        let passes_with_other_seed = |n| {
+            let mut other = scenario.clone();
+            other.seed += n;
+            stall::run(&other).unwrap().are_within_limits()
+        };
+        assert!(
+            measurements.are_within_limits() || (1..5).any(passes_with_other_seed),
+            "over the limit with five seeds: {scenario:?}\n{measurements:?}"
+        );
     }
     sample
 }

@@ -70,6 +70,11 @@ struct Measurement {
 pub struct Measurements(BTreeMap<Metric, Measurement>);
 
 impl Measurements {
+    /// Whether no metric is over its limit.
+    pub fn are_within_limits(&self) -> bool {
+        self.0.values().all(|worst| worst.ratio <= 1.0)
+    }
+
     /// Records a value that should be at most `limit`.
     pub(super) fn record(&mut self, metric: Metric, value: u64, limit: u64, detail: fmt::Arguments<'_>) {
         let ratio = if limit == 0 { f64::INFINITY } else { value as f64 / limit as f64 };
