@@ -23,7 +23,10 @@ const COMPLETIONS: [(&str, &str); 5] = [
 
 pub(super) fn build(directory: &Path) -> Result<(), String> {
     let triple = install_target()?;
-    cargo(&["build", "--locked", "--release", "-p", "paxoskv", "--target", &triple])?;
+    let build = ["rustc", "--locked", "--release", "-p", "paxoskv", "--bin", "paxoskv", "--target", &triple];
+    // This saves a megabyte. The static binary applies its own relocations, so it needs no support from the system.
+    let packed = cfg!(target_os = "linux").then_some("-Clink-arg=-Wl,-z,pack-relative-relocs");
+    cargo(&[&build[..], &["--"], packed.as_slice()].concat())?;
 
     let (staging, name) = (target().join("archive"), format!("paxoskv-{VERSION}-{triple}"));
     empty_directory(&staging)?;
