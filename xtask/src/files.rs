@@ -31,6 +31,13 @@ pub(crate) fn empty_directory(directory: &Path) -> Result<(), String> {
     fs::create_dir_all(directory).map_err(failed(directory))
 }
 
+/// Excludes other processes until the result is dropped.
+pub(crate) fn lock(file: &Path) -> Result<fs::File, String> {
+    let opened = create_parent(file).and_then(|()| fs::File::create(file)).map_err(failed(file))?;
+    opened.lock().map_err(failed(file))?;
+    Ok(opened)
+}
+
 fn create_parent(file: &Path) -> io::Result<()> {
     file.parent().map_or(Ok(()), fs::create_dir_all)
 }

@@ -12,6 +12,7 @@ fn environment() -> PathBuf {
 }
 
 fn install_tools() -> Result<(), String> {
+    let _lock = crate::files::lock(&environment().with_extension("lock"))?;
     setup::python_environment(&environment(), "integrations/requirements.txt")
 }
 

@@ -172,6 +172,9 @@ fn check_status(shown: &str, status: std::io::Result<ExitStatus>) -> Result<(), 
 
 /// Runs all commands, `at_a_time` at once. The error names each one that failed.
 pub(crate) fn run_all(commands: Vec<Command>, at_a_time: usize) -> Result<(), String> {
+    if commands.is_empty() {
+        return Err("nothing was selected to run".into());
+    }
     let run = if at_a_time > 1 { run_captured } else { run_tests };
     let queue = Mutex::new(VecDeque::from(commands));
     let next = || queue.lock().ok()?.pop_front();

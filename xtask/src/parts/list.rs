@@ -85,7 +85,7 @@ fn builds() -> Vec<Part> {
 
 fn lints() -> Vec<Part> {
     let lint = |name, run| Part::new(name, run).queue(Queue::Builds);
-    let rust = |name, run| lint(name, run).reads(&["*.rs", "clippy.toml"]).reads(PRODUCT);
+    let rust = |name, run| lint(name, run).reads(&["*.rs", "clippy.toml", "rustfmt.toml"]).reads(PRODUCT);
     vec![
         lint("check/python", integrations::check).needs(&[Tools(&[PYTHON])]).reads(&["integrations"]),
         rust("check/clippy", checks::clippy_native),

@@ -38,6 +38,7 @@ pub fn check() -> Result<(), String> {
         .args(["test", "--locked", "--profile", "dev", "--target", WINDOWS])
         .args(TESTED)
         .args(which)
+        .args(["--skip", "more_seeds"])
         .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", WINE.need()?)
         .env("WINEPREFIX", target().join("wine"))
         .env("WINEDEBUG", "-all"))

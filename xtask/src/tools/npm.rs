@@ -2,16 +2,13 @@
 
 use std::fs;
 
-use crate::files::failed;
+use crate::files::{failed, lock};
 use crate::run::{command, root, run, target};
 use crate::tools::NPM;
 
 /// Installs the tools unless they are current, because `npm ci` first deletes what another part may be using.
 pub(crate) fn install_tools() -> Result<(), String> {
-    let guard = target().join("npm.lock");
-    fs::create_dir_all(target()).map_err(failed(&guard))?;
-    let turn = fs::File::create(&guard).map_err(failed(&guard))?;
-    turn.lock().map_err(failed(&guard))?;
+    let _lock = lock(&target().join("npm.lock"))?;
     let [wanted, installed] =
         ["web/package-lock.json", "web/node_modules/.installed"].map(|path| root().join(path));
     let versions = fs::read(&wanted).map_err(failed(&wanted))?;
