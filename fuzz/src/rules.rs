@@ -2,7 +2,7 @@
 //!
 //! * An acceptor's generation never falls, nor its promise within one revision; what it has accepted gives way to a
 //!   higher ballot, and what it has learned only to a later revision of the same entry.
-//! * Nothing leaves that is not on disk first (`tests/sim/src/sim/oracle.rs` watches the same in whole clusters).
+//! * Nothing leaves that is not on disk first (`tests/sim/src/sim/oracle` watches the same in whole clusters).
 //! * A node has one entry for each of its ballots in each revision.
 //!
 //! And where the other seats tell the truth: of each register it sends that one entry was chosen, for ever.

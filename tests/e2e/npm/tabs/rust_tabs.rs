@@ -1,4 +1,4 @@
-//! Tabs of Rust applications: the example, and `tests/rust-tabs`. `cargo xtask build rust-tabs` builds both.
+//! Tabs of Rust applications: the example, and `tests/rust-tabs`. `cargo xtask test build/rust-tabs` builds both.
 
 use paxoskv_browsers::rust_tabs::{BUILD, EXAMPLE};
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
