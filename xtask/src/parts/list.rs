@@ -30,7 +30,7 @@ const MANUAL: &[&str] = &["README.md", "docs"];
 
 /// The deterministic parts come first. Then come those that mostly wait, which leaves time for the builds.
 pub(super) fn all() -> Vec<Part> {
-    let groups = [deterministic(), builds(), lints(), processes(), javascript(), long()];
+    let groups = [deterministic(), builds(), lints(), wasm32(), processes(), javascript(), long()];
     groups.into_iter().flatten().collect()
 }
 
@@ -40,11 +40,6 @@ fn deterministic() -> Vec<Part> {
         Part::new("check/structure", structure::check_all),
         Part::new("check/formatting", checks::formatting),
         Part::new("check/versions", checks::versions::check),
-        Part::new("build/native", binaries::build),
-        Part::new("check/references", checks::docs::check).needs(&[Commit("HEAD")]),
-        Part::new("check/javascript", checks::javascript::check).needs(&[Tools(&[NODE, NPM])]),
-        Part::new("check/dependencies", checks::dependencies).needs(&[Tools(&[CARGO_DENY])]),
-        Part::new("check/workflows", checks::workflows).needs(&[Commit("HEAD"), Tools(&[ACTIONLINT])]),
         Part::new("native/cargo-test", native::cargo_test).reads(PRODUCT).reads(SIM).reads(&[
             "README.md",
             "core",
@@ -53,6 +48,11 @@ fn deterministic() -> Vec<Part> {
             "tests/e2e/smoke",
             "tests/harness",
         ]),
+        Part::new("build/native", binaries::build),
+        Part::new("check/references", checks::docs::check).needs(&[Commit("HEAD")]),
+        Part::new("check/javascript", checks::javascript::check).needs(&[Tools(&[NODE, NPM])]),
+        Part::new("check/dependencies", checks::dependencies).needs(&[Tools(&[CARGO_DENY])]),
+        Part::new("check/workflows", checks::workflows).needs(&[Commit("HEAD"), Tools(&[ACTIONLINT])]),
         native("native/others", native::others),
         native("native/sim", native::sim).reads(SIM),
         native("native/instructions", native::instructions).needs(&[Tools(&[VALGRIND])]).reads(SIM),
@@ -91,6 +91,24 @@ fn lints() -> Vec<Part> {
         rust("check/clippy", checks::clippy_native),
         rust("check/clippy-wasm", checks::clippy_wasm).needs(&[Wasm]),
         rust("check/documentation", || checks::documentation(&[])),
+    ]
+}
+
+/// A part that tests code for browsers without `tests/e2e`.
+fn web(name: &'static str, run: Run) -> Part {
+    Part::new(name, run).reads(PRODUCT).reads(&["tests/compat", "core/tests", "web"])
+}
+
+/// These call Cargo, so they run before the lints take its lock for minutes.
+fn wasm32() -> Vec<Part> {
+    let wasm = |name, run| web(name, run).after(&["build/wasm-tests"]).reads(&["tests/support"]);
+    let in_browsers = [Tools(BROWSERS), Tools(&[WASM_PACK])];
+    vec![
+        wasm("wasm/core", wasm::under_node).needs(&[Tools(&[NODE])]),
+        wasm("wasm/transports", wasm::transports).needs(&in_browsers).after(&["build/native"]),
+        wasm("wasm/bindings", wasm::bindings).needs(&in_browsers).reads(&["README.md"]),
+        wasm("previous/bindings", || Suite::of(PREVIOUS)?.bindings())
+            .needs(&[Tools(BROWSERS), Commit(PREVIOUS)]),
     ]
 }
 
@@ -135,10 +153,7 @@ fn browsers(name: &'static str, run: Run) -> Part {
 }
 
 fn javascript() -> Vec<Part> {
-    let web = |name, run| Part::new(name, run).reads(PRODUCT).reads(&["tests/compat", "core/tests", "web"]);
     let node = |name, run| web(name, run).after(&["build/examples"]).queue(Queue::Waiting);
-    let wasm = |name, run| web(name, run).after(&["build/wasm-tests"]).reads(&["tests/support"]);
-    let in_browsers = [Tools(BROWSERS), Tools(&[WASM_PACK])];
     vec![
         web("npm/sizes", package::check_sizes).after(&["build/package"]),
         node("npm/types", || package::check_types(root())),
@@ -146,11 +161,6 @@ fn javascript() -> Vec<Part> {
         node("npm/node", || known_failures::run(&mut e2e::node_tests(root())?, known_failures::in_tap, &[]))
             .reads(MANUAL),
         node("previous/node", || Suite::of(PREVIOUS)?.node()).needs(&[Commit(PREVIOUS)]),
-        wasm("wasm/core", wasm::under_node).needs(&[Tools(&[NODE])]),
-        wasm("wasm/transports", wasm::transports).needs(&in_browsers).after(&["build/native"]),
-        wasm("wasm/bindings", wasm::bindings).needs(&in_browsers).reads(&["README.md"]),
-        wasm("previous/bindings", || Suite::of(PREVIOUS)?.bindings())
-            .needs(&[Tools(BROWSERS), Commit(PREVIOUS)]),
         npm("npm/workerd", || Npm::Workerd.run(Tier::Default)),
         npm("previous/workerd", || Suite::of(PREVIOUS)?.workerd()).needs(&[Commit(PREVIOUS)]),
         browsers("npm/tabs", || Npm::Tabs.run(Tier::Default)),
