@@ -32,7 +32,7 @@ pub(crate) use swap_kind::SwapKind;
 pub use crate::types::Limits;
 
 /// The newest protocol version that this release supports. A link uses the newest that both sides support.
-pub const PROTOCOL: u32 = 10;
+pub const PROTOCOL: u32 = 11;
 
 /// The oldest protocol version that this release supports. Nodes with no version in common refuse each other.
 pub const OLDEST_PROTOCOL: u32 = 9;

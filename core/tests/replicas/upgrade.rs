@@ -61,7 +61,7 @@ fn an_older_peer_is_refused_with_the_steps_to_take() {
             });
         });
         let Some(Message::Refuse { reason }) = sent.last() else { panic!("no refusal: {sent:?}") };
-        assert!(reason.starts_with(&format!("protocol versions differ: {newest} and 10")), "{reason}");
+        assert!(reason.starts_with(&format!("protocol versions differ: {newest} and 11")), "{reason}");
         assert!(reason.contains("upgrade all seats to release 25931697"), "{reason}");
         assert!(!world.are_linked(1, 4) && format!("{:?}", world.closed).contains(reason));
         assert_eq!(world.put_number(1, "key", 1), Some((1, true)), "the cluster continues");

@@ -1,6 +1,6 @@
 // Makes a tab appear to speak later protocol versions than it does, and other tabs earlier ones.
 
-/** More than the number of versions that a release speaks. CBOR keeps a version in one byte up to 23. */
+/** At least the number of versions that a release speaks. CBOR keeps a version in one byte up to 23. */
 const AHEAD = 3;
 
 /**

@@ -17,7 +17,10 @@ use crate::tools::setup;
 pub const PREVIOUS: &str = "50c40b7ee9d5463aee67ee32d5c195b6c45477a9";
 
 /// The last release of the previous protocol version. Upgrade tests mix its nodes and tabs with today's.
-pub const PREVIOUS_PROTOCOL: &str = "25931697f6e0ccef0da38e564555bdcaf69abf68";
+pub const PREVIOUS_PROTOCOL: &str = PREVIOUS;
+
+/// The release before the previous one, whose own tests run in the long tier.
+pub(crate) const OLDER: &str = "25931697f6e0ccef0da38e564555bdcaf69abf68";
 
 /// The last release without mutable keys and TTL sessions. It speaks versions 6 and 7.
 pub const BEFORE_SWAPS: &str = "32a7b04ebd700614db423a985c4b1e5f3f5388fb";

@@ -5,7 +5,7 @@ use super::e2e::{self, Cluster, Network, Npm};
 use super::part::{Part, Queue};
 use super::released::Suite;
 use super::{known_failures, native, wasm};
-use crate::history::{self, BEFORE_QUEUE, BEFORE_SWAPS, PREVIOUS, PREVIOUS_PROTOCOL, future};
+use crate::history::{self, BEFORE_QUEUE, BEFORE_SWAPS, OLDER, PREVIOUS, PREVIOUS_PROTOCOL, future};
 use crate::releases::{dist, semver};
 use crate::run::root;
 use crate::tools::needs::Need::{self, Commit, Root, Tools, Wasm};
@@ -208,8 +208,8 @@ fn long() -> Vec<Part> {
         npm("long/webkit", || Npm::WebKit.run(Tier::Long)).needs(&[Tools(WEBKIT)]).after(&releases),
         released("long/previous-conformance", || Suite::of(PREVIOUS)?.conformance())
             .needs(&[Commit(PREVIOUS)]),
-        released("long/previous-protocol", || Suite::of(PREVIOUS_PROTOCOL)?.all())
-            .needs(&[Commit(PREVIOUS_PROTOCOL)])
+        released("long/older-release", || Suite::of(OLDER)?.all())
+            .needs(&[Commit(OLDER)])
             .reads(&["tests/e2e/cluster"]),
         e2e("long/processes", e2e::long_processes).after(&["build/old-releases"]).reads(&["tests/e2e"]),
         Part::new("long/tls-fallback", native::tls_without_features).reads(PRODUCT),
