@@ -11,7 +11,7 @@ use crate::settings::Settings;
 use crate::storage::{NoStorage, Storage};
 use crate::timer::{Moment, Timer};
 use crate::transport::{Joined, NoTransport, Transport};
-use crate::types::{Error, Seat};
+use crate::types::{Error, MIN_QUOTA, Seat};
 
 /// The timer type of a [`Builder`] until [`Builder::timer`] is called. A node cannot be built with it.
 #[derive(Clone, Copy, Debug)]
@@ -39,9 +39,6 @@ struct Plan {
     dial: Vec<String>,
     survey: Option<survey::Start>,
 }
-
-/// In bytes. The cluster's own rows take half of a smaller quota, and the overhead of one key exceeds the rest.
-const MIN_QUOTA: u64 = 320;
 
 impl Plan {
     /// Validates and returns the cluster size, if known, and the seat.
@@ -163,9 +160,9 @@ impl<S, T, C> Builder<S, T, C> {
     }
 
     /// Limits the size of the seat's store, in bytes. The default is the [storage's](Storage::default_quota).
-    /// The storage's [capacity](Storage::max_quota) caps it.
+    /// The storage's [capacity](Storage::max_quota) caps it. [`build`](Self::build) refuses less than 4,000.
     ///
-    /// Writes that would exceed the smallest quota among the seats fail with [`Error::StoreFull`]. All other calls
+    /// Writes that would exceed the lowest setting among the seats fail with [`Error::StoreFull`]. All other calls
     /// keep working, and a store that is already larger still opens. See `docs/reference/limits.md#quota`.
     pub fn quota(mut self, bytes: u64) -> Self {
         self.plan.quota = Some(bytes);
@@ -202,7 +199,7 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         let quota = plan.quota;
         if let Some(bytes) = quota.filter(|bytes| *bytes == 0 || seat.is_some() && *bytes < MIN_QUOTA) {
             return Err(Error::invalid(format!(
-                "a quota of {bytes} bytes holds no key, and would stop writes at all seats: check its unit"
+                "a quota of {bytes} bytes is too small for locks: check its unit, and set at least {MIN_QUOTA}"
             )));
         }
         // The handle and the replica use separate streams of the same seed.

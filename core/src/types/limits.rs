@@ -2,6 +2,10 @@
 
 use crate::codec::{wire_enum, wire_struct};
 
+/// The lowest quota that can be set, in bytes. The cluster's own rows may take half, and a lock with its session needs
+/// much of the rest.
+pub(crate) const MIN_QUOTA: u64 = 4_000;
+
 /// The largest store that a machine can hold, in bytes, by the resource that runs out first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]

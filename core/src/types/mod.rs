@@ -42,6 +42,7 @@ pub use key::{Bucket, Key, KeyId, Register};
 pub(crate) use key::{CLAIMS, SESSIONS, fnv_of};
 pub(crate) use lease::{ENDS, each_once};
 pub use lease::{Lease, SessionId};
+pub(crate) use limits::MIN_QUOTA;
 pub use limits::{Capacity, Finding, Limits, Severity};
 pub use numbered::RequestNumber;
 pub(crate) use receipt::Receipt;

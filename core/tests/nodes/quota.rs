@@ -50,6 +50,21 @@ fn locks_are_taken_renewed_and_released_in_a_full_store() {
 }
 
 #[test]
+fn the_lowest_quota_serves_locks_in_a_full_store() {
+    let mut world = World::new();
+    let [refused, lowest] = [("refused", 3_999), ("seat 3", 4_000)]
+        .map(|(name, bytes)| world.node(name).entropy([3; 32]).seat(3).quota(bytes));
+    assert!(matches!(refused.storage(MemoryStorage::new()).build(), Err(Error::InvalidArgument { .. })));
+    let [_small, node, _other] =
+        [world.spawn(lowest.storage(MemoryStorage::new()).build()), world.seat(1), world.seat(2)];
+    assert!((0..100).any(|n| world.run(node.put(&n, &1)).is_err()));
+    for _ in 0..30 {
+        assert!(world.run(node.lock("job").ttl(Duration::from_secs(10))).unwrap().is_held());
+        world.pass(Duration::from_secs(2));
+    }
+}
+
+#[test]
 fn an_absent_seat_whose_quota_still_applies_is_named() {
     let mut world = World::new();
     let [small, node, _other] = start(&mut world);

@@ -94,7 +94,7 @@ export interface JoinOptions extends CallOptions {
   maxKey?: number | undefined;
   /** The longest value, in bytes of its CBOR. 1 MiB unless set; the same for all members. */
   maxValue?: number | undefined;
-  /** The size of a seat's store in bytes beyond which writes get `StoreFull`. The default follows memory and disk. */
+  /** The store's size beyond which writes get `StoreFull`: at least 4,000 bytes. Memory and disk set the default. */
   quota?: number | undefined;
   /** Makes open watches throw `Closed` after `leave()`, so that the code after their loops does not run. */
   throwOnLeave?: boolean | undefined;

@@ -69,6 +69,10 @@ test("a small disk caps an explicit quota, and the error and the status name it"
   }
 });
 
+test("a quota that is too small for locks is refused", async (t) => {
+  await assert.rejects(seatFor(t)(512), { code: "InvalidArgument", message: /check its unit/ });
+});
+
 test("a quota must be a positive number of bytes", async (t) => {
   for (const quota of [0, -1, 1.5, "1MB"]) await assert.rejects(seatFor(t)(quota), /options\.quota/);
 });

@@ -2,9 +2,8 @@
 //!
 //! A write is checked once, before its entry first leaves this seat. Acceptors and learners never check anything.
 //!
-//! 1. Seats regularly announce all quotas that they know, and apply the smallest in the roster. A seat that is far
-//!    behind counts a peer's size instead of its own. A quota that a store has lowered since it opened applies only
-//!    while that store is linked, and is not relayed.
+//! 1. Seats regularly announce all quotas that they know, and derive the cluster's (`dispatch/quotas.rs`). A seat that
+//!    is far behind counts a peer's size instead of its own.
 //! 2. A seat's proposals in flight take at most its share of the free space, or of an eighth of the quota, plus one
 //!    entry. Further writes wait in order. Seats that admit writes at the same time thus overshoot by about one entry
 //!    each.
@@ -38,7 +37,7 @@ pub(crate) fn judge(size: &Size, id: &KeyId, before: u32, entry: &Entry) -> Verd
     let is_exempt = match is_recipe(id) {
         true => {
             id.is_in(SESSIONS) && entry.revision() > 0
-                || after <= SMALL && size.recipes_like(id, entry) < eighth
+                || after <= SMALL && size.recipes_like(id, entry) < size.allowance()
         }
         false => id.is_system(),
     };

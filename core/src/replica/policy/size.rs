@@ -1,6 +1,6 @@
 //! The store's size, as quotas count it (`docs/reference/limits.md#quota`).
 
-use crate::types::{Entry, Error, KeyId, Usage};
+use crate::types::{Entry, Error, KeyId, MIN_QUOTA, Usage};
 
 /// The bytes of memory that a row takes besides its key and value. Each of its leases takes about as much again.
 const OVERHEAD: usize = 160;
@@ -29,7 +29,7 @@ pub(crate) struct Size {
     internal: u64,
     /// The size of another store, while this one is far behind it. Otherwise 0.
     pub(crate) expected: u64,
-    /// The smallest quota among the seats.
+    /// The cluster's quota.
     pub(crate) quota: u64,
 }
 
@@ -61,6 +61,11 @@ impl Size {
     pub(super) fn recipes_like(&self, id: &KeyId, entry: &Entry) -> u64 {
         let lasts = !id.is_forgettable() || id.is_claim() && entry.is_permanent();
         if lasts { self.lasting } else { self.recipes.saturating_sub(self.lasting) }
+    }
+
+    /// What each kind of recipe may take in a full store. It does not shrink with a quota that falls below the keys.
+    pub(super) fn allowance(&self) -> u64 {
+        (self.quota.max(self.total - self.recipes - self.internal) / 8).max(MIN_QUOTA)
     }
 
     /// Whether this many bytes of vacant keys are worth freeing before their retention time is over.

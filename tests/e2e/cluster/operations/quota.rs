@@ -62,7 +62,7 @@ fn a_quota_beyond_the_machine_is_capped() {
 }
 
 #[test]
-fn a_quota_that_holds_no_key_is_refused() {
+fn a_quota_too_small_for_locks_is_refused() {
     let cluster = Cluster::default();
-    assert!(run(&cluster.arguments(1).with("--quota", 2).list()).failed(2).contains("check its unit"));
+    assert!(run(&cluster.arguments(1).with("--quota", 512).list()).failed(2).contains("check its unit"));
 }
