@@ -26,7 +26,12 @@ groups:
         expr: paxoskv_disk_stalled == 1
         for: 30s
         annotations:
-          summary: A write to a seat's disk hangs, so the seat cannot vote.
+          summary: A write to a seat's disk hangs or waits for space, so the seat cannot vote.
+      - alert: SeatShortOfSpace
+        expr: paxoskv_store_bytes / (paxoskv_seat_quota_bytes < paxoskv_quota_bytes) > 0.8
+        for: 1m
+        annotations:
+          summary: A seat's disk is nearly full. The cluster goes on, but may not survive another failure.
       - alert: StoresDiffer
         expr: max by (job, namespace, cluster) (paxoskv_differing_keys) > 0
         annotations:

@@ -114,9 +114,19 @@ pub trait Storage {
         if usize::BITS > 32 { 2 << 30 } else { 256 << 20 }
     }
 
-    /// Returns the largest store that the machine can hold, if that is known. It caps any quota, so that writes are
-    /// refused before the seat fails. It is called like [`default_quota`](Self::default_quota).
+    /// Returns the largest store that the machine can hold, if that is known. It caps any quota. It is called like
+    /// [`default_quota`](Self::default_quota).
+    ///
+    /// If it falls, the cluster goes on while a quorum has room. A storage that is full should then let
+    /// [`apply`](Self::apply) wait for space, because an error stops the seat.
     fn max_quota(&self) -> Option<Capacity> {
+        None
+    }
+
+    /// Returns the quota in bytes that a seat with this [setting](crate::Builder::quota) would have if other programs
+    /// freed their space. The cluster stays within it, so that the seat can catch up. It is called like
+    /// [`default_quota`](Self::default_quota). With `None`, it is the highest quota since the seat started.
+    fn highest_quota(&self, _configured: Option<u64>) -> Option<u64> {
         None
     }
 }

@@ -117,6 +117,18 @@ test("after a failed write every later one fails with the same error", async (t)
   });
 });
 
+test("a write waits for space on a full disk", async (t) => {
+  const { directory } = await written();
+  const handle = await promises.open(logOf(directory));
+  await handle.close();
+  await using(directory, async (store) => {
+    const full = Object.assign(new Error("full"), { code: "ENOSPC" });
+    t.mock.method(Object.getPrototypeOf(handle), "write", () => Promise.reject(full), { times: 1 });
+    await store.write([FIRST], false);
+  });
+  assert.deepEqual(await lengthsIn(directory), [FIRST.length, LAST.length, FIRST.length]);
+});
+
 test("a log that is read in the middle of its previous owner's write is read again", async (t) => {
   const { directory, bytes, start } = await written();
   t.mock.method(promises, "readFile", async () => Buffer.from(bytes).fill(0, start + 100, start + 200), { times: 1 });

@@ -61,8 +61,6 @@ pub(super) struct Running<'a, T, C> {
     persisted: (u64, Duration),
     quota_due: Duration,
     links_due: Duration,
-    /// What the host has last reported. It is announced with the quota.
-    problems: Vec<String>,
     /// The last status line that was logged.
     logged: String,
 }
@@ -93,7 +91,6 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             persisted: (0, Duration::ZERO),
             quota_due: Duration::ZERO,
             links_due: Duration::ZERO,
-            problems: Vec::new(),
             logged: String::new(),
         }
     }
@@ -125,7 +122,12 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     pub(super) fn update_quota(&mut self, fixed: Option<u64>, storage: Option<&impl Storage>) {
         if let Some(storage) = storage.filter(|_| self.timer.now() >= self.quota_due) {
             self.quota_due = self.timer.now().saturating_add(QUOTA_INTERVAL);
-            self.replica.set_limits(fixed, storage.default_quota(), storage.max_quota(), &self.problems);
+            self.replica.set_limits(
+                fixed,
+                storage.default_quota(),
+                storage.max_quota(),
+                storage.highest_quota(fixed),
+            );
         }
     }
 
@@ -246,7 +248,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
                 self.handle(Input::Tick);
             }
             Command::Wait { call, due, reply } => self.pending.insert(call, due, Reply::Outcome(reply)),
-            Command::Problems(problems) => self.problems = problems,
+            Command::Problems(problems) => self.replica.set_problems(problems),
             Command::Spawn(task) => self.tasks.push(task),
             Command::Addresses { store, reply } => drop(reply.send(self.replica.addresses(store))),
             Command::Leave { done } => {

@@ -63,8 +63,10 @@ pub struct Counters {
     pub vacant: u64,
     /// The current size of this node's store, in bytes. 0 at an observer.
     pub store_bytes: u64,
-    /// The smallest [quota](crate::Builder::quota) among the seats, in bytes. 0 at an observer.
+    /// The cluster's [quota](crate::Builder::quota), in bytes. 0 at an observer.
     pub quota_bytes: u64,
+    /// This seat's own quota, in bytes, which is below the cluster's while it is short of space. 0 at an observer.
+    pub seat_quota_bytes: u64,
     /// Leases that currently have keys attached.
     pub leases: u64,
     /// Leases whose end this node has learned.

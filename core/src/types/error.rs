@@ -126,7 +126,7 @@ pub enum Error {
     StoreFull {
         /// The store's size without this write, in bytes.
         size: u64,
-        /// The smallest quota among the seats, in bytes.
+        /// The cluster's quota, in bytes.
         quota: u64,
     },
 }

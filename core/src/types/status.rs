@@ -68,7 +68,7 @@ impl fmt::Display for Status {
 pub struct Usage {
     /// The size of the store.
     pub store_bytes: u64,
-    /// The smallest [quota](crate::Builder::quota) among the seats.
+    /// The cluster's [quota](crate::Builder::quota).
     pub quota_bytes: u64,
 }
 

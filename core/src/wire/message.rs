@@ -396,9 +396,9 @@ pub enum Message {
         /// The milliseconds since the sender's store was last known to be current.
         age: u64,
     },
-    /// Announces quotas, of which the smallest limits all writes.
+    /// Announces quotas, which limit all writes.
     Quotas {
-        /// The quotas that the sender knows, including its own.
+        /// The highest quota of each store that the sender knows. Its own current one follows, if that is lower.
         quotas: Vec<Quota>,
         /// The size of the sender's store, in bytes.
         size: u64,

@@ -51,14 +51,62 @@ fn start(world: &mut World, batches: u32) -> ([Cluster; 3], Rc<Controls>, Begun<
     (seats, disk, driver)
 }
 
+/// Returns the first and the last seat, without which there is no quorum.
+fn start_without_second(world: &mut World) -> ([Cluster; 2], Rc<Controls>, Begun<Result<(), Error>>) {
+    let ([first, second, last], disk, driver) = start(world, u32::MAX);
+    world.run(async move { second.leave().await });
+    ([first, last], disk, driver)
+}
+
 #[test]
-fn the_quota_of_an_idle_cluster_follows_a_disk() {
+fn one_short_disk_is_reported_and_refuses_nothing() {
     let mut world = World::new();
     let (seats, disk, _driver) = start(&mut world, u32::MAX);
+    disk.quota.set(1_000);
+    world.pass(Duration::from_secs(2));
+    for (key, seat) in seats.iter().cloned().enumerate() {
+        assert!(world.run(seat.put(&key, &"x".repeat(20_000))).unwrap().won());
+        assert_eq!(seat.counters().quota_bytes, 1 << 20);
+        let text = world.run(async move { seat.warnings().await }).unwrap().concat();
+        assert!(text.starts_with("seat 3 is short of space") && text.contains("free space"), "{text}");
+    }
+}
+
+#[test]
+fn the_larger_of_two_short_disks_limits_the_cluster() {
+    let mut world = World::new();
+    let short = [2, 3].map(|n| {
+        let disk = Rc::new(Controls { quota: Cell::new(1 << 20), batches_left: Cell::new(u32::MAX) });
+        let seat = world.node(&format!("seat {n}")).seat(n).entropy([n; 32]).dial(["seat 2".to_owned()]);
+        (world.spawn(seat.storage(Disk(MemoryStorage::new(), disk.clone())).build()), disk)
+    });
+    let first = world.seat(1);
+    world.pass(Duration::from_secs(3));
+    short[0].1.quota.set(50_000);
+    short[1].1.quota.set(10_000);
+    world.pass(Duration::from_secs(10));
+    assert_eq!([&first, &short[0].0, &short[1].0].map(|seat| seat.counters().quota_bytes), [50_000; 3]);
+}
+
+#[test]
+fn locks_outlast_a_quota_that_falls_far_below_the_store() {
+    let mut world = World::new();
+    let ([first, _last], disk, _driver) = start_without_second(&mut world);
+    world.run(first.put("key", &"x".repeat(500_000))).unwrap();
+    disk.quota.set(1);
+    world.pass(Duration::from_secs(2));
+    let held: Vec<_> = (0..20).map(|n| world.run(first.lock(&format!("job {n}")))).collect();
+    assert!(held.iter().all(Result::is_ok));
+}
+
+#[test]
+fn the_quota_follows_a_disk_that_the_quorum_needs() {
+    let mut world = World::new();
+    let (seats, disk, _driver) = start_without_second(&mut world);
     for (quota, expected) in [(10_000, Err("StoreFull")), (2 << 20, Ok(true))] {
         disk.quota.set(quota);
         world.pass(Duration::from_secs(2));
-        assert_eq!(seats.each_ref().map(|seat| seat.counters().quota_bytes), [quota; 3]);
+        assert_eq!(seats.each_ref().map(|seat| seat.counters().quota_bytes), [quota; 2]);
         let put = world.run(seats[0].put("key", &"x".repeat(20_000)));
         assert_eq!(put.map(|chosen| chosen.won()).map_err(|error| error.code()), expected);
     }
@@ -67,7 +115,7 @@ fn the_quota_of_an_idle_cluster_follows_a_disk() {
 #[test]
 fn every_node_names_the_seat_whose_disk_is_full() {
     let mut world = World::new();
-    let (seats, disk, _driver) = start(&mut world, u32::MAX);
+    let (seats, disk, _driver) = start_without_second(&mut world);
     let observer = world.observer();
     disk.quota.set(1_000);
     world.pass(Duration::from_secs(2));
@@ -97,12 +145,11 @@ fn a_disk_caps_an_explicit_quota() {
 }
 
 #[test]
-fn a_lowered_quota_ends_with_its_seat() {
+fn an_absent_seat_counts_with_its_highest_quota() {
     let mut world = World::new();
     let ([first, _second, last], disk, _driver) = start(&mut world, u32::MAX);
     disk.quota.set(1);
     world.pass(Duration::from_secs(2));
-    assert_eq!(first.counters().quota_bytes, 1);
     world.run(async move { last.leave().await });
     world.pass(Duration::from_secs(1));
     assert_eq!(first.counters().quota_bytes, 1 << 20);

@@ -84,16 +84,28 @@ fn every_node_refuses_at_once_and_an_erase_makes_room_at_once() {
 fn a_store_above_its_quota_opens_and_takes_writes_that_add_nothing() {
     let mut world = filled(World::default());
     let (size, _) = world.usage(3);
-    world.quotas.insert(3, 1_000);
+    world.quotas.insert(3, 4_000);
     world.start(3);
     world.link_all(&[1, 2, 3]);
     world.pass(2);
-    assert_eq!([1, 2, 3].map(|at| world.usage(at)), [(size, 1_000); 3]);
+    assert_eq!([1, 2, 3].map(|at| world.usage(at)), [(size, 4_000); 3]);
     assert_eq!(run(&mut world, 3, put(key("large"), entry(2, 99_000))), "found");
     assert_eq!(run(&mut world, 3, swap(0, Some(90_001), false)), "StoreFull");
     for (revision, length) in (0..).zip([Some(90_000), Some(50_000), None]) {
         assert_eq!(run(&mut world, 3, swap(revision, length, false)), "done");
     }
+}
+
+#[test]
+fn a_tiny_quota_of_an_older_seat_refuses_nothing() {
+    let mut world = World::default();
+    world.quotas.insert(3, 512);
+    let mut world = world.begin();
+    world.pass(2);
+    assert_eq!(run(&mut world, 1, put(key("up"), entry(1, 1_000))), "done");
+    world.kill(3);
+    world.pass(2);
+    assert_eq!(run(&mut world, 1, put(key("down"), entry(2, 1_000))), "done");
 }
 
 #[test]

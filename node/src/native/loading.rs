@@ -54,6 +54,10 @@ impl<S: Storage> Storage for Announcing<S> {
         self.storage.max_quota()
     }
 
+    fn highest_quota(&self, configured: Option<u64>) -> Option<u64> {
+        self.storage.highest_quota(configured)
+    }
+
     async fn open(&mut self) -> Result<Loaded, StorageError> {
         let loaded = self.storage.open().await?;
         if let Some(announce) = self.announce.take().filter(|_| loaded.records.len() >= MANY_RECORDS) {

@@ -1,17 +1,27 @@
-//! Passes the problems of a node's certificate to the cluster, so that `status` and `check` show them at any seat.
+//! Passes the problems of a seat's certificate and disk to the cluster, for `status` and `check` at any seat.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use paxoskv_core::Cluster;
 use paxoskv_transport_ws::Tls;
 
-/// As often as the certificate is checked.
+/// As often as the certificate and the disk are checked.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs until it is aborted.
-pub(super) async fn report(cluster: Cluster, tls: Tls) {
+pub(super) async fn report(cluster: Cluster, tls: Tls, is_disk_full: Arc<AtomicBool>) {
+    let mut reported = Vec::new();
     loop {
-        cluster.report_problems(tls.problems());
+        let mut problems = if tls.has_certificate() { tls.problems() } else { Vec::new() };
+        if is_disk_full.load(Ordering::Relaxed) {
+            problems.push("its disk is full: free space on it, and the seat continues by itself".into());
+        }
+        if problems != reported {
+            reported.clone_from(&problems);
+            cluster.report_problems(problems);
+        }
         tokio::time::sleep(INTERVAL).await;
     }
 }

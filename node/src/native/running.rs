@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 #[cfg(feature = "disk")]
 use std::pin::pin;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -112,6 +113,7 @@ impl NativeNode {
         let transport = Links::new(transport, by_ws, libp2p, given, known.clone());
         let tls_failures = transport.tls_failures.clone();
         let builder = builder.dial(join).transport(transport).timer(TokioTimer::new()).entropy(entropy()?);
+        let is_full = kept.full_flag();
         let (loader, kept) = Loader::new(kept);
         let (cluster, driver) = builder.storage(kept).build()?;
         #[cfg(feature = "_http")]
@@ -129,8 +131,7 @@ impl NativeNode {
         let doors = Arc::new(Doors { guard, requests: Semaphore::new(REQUESTS as usize) });
         // Merge the routes last, so that their fallback handles unknown paths.
         let app = route.merge(routes.layer(from_fn_with_state(Arc::clone(&doors), check)));
-        let reporter =
-            tls.has_certificate().then(|| tokio::spawn(problems::report(cluster.clone(), tls.clone())));
+        let reporter = seat.map(|_| tokio::spawn(problems::report(cluster.clone(), tls.clone(), is_full)));
         let server = listener.map(|listener| tokio::spawn(budget.server(tls).serve(listener, app)));
         let (ended, end) = watch::channel(None);
         let resources = Resources { server, multiaddrs: listeners, folder: folder.clone() };
@@ -340,6 +341,15 @@ impl Kept {
         opened.await.unwrap_or_else(|e| Err(StorageError::Failed(format!("opening the store failed: {e}"))))
     }
 
+    /// A flag that is set while the store's disk is full.
+    fn full_flag(&self) -> Arc<AtomicBool> {
+        match self {
+            #[cfg(feature = "disk")]
+            Self::Folder(storage, _) => storage.full_flag(),
+            _ => Arc::default(),
+        }
+    }
+
     pub(crate) fn path(&self) -> Option<&Path> {
         match self {
             #[cfg(feature = "disk")]
@@ -369,6 +379,12 @@ impl Storage for Kept {
             #[cfg(feature = "disk")]
             Self::Folder(storage, _) => storage.max_quota(),
         }
+    }
+
+    #[cfg(feature = "disk")]
+    fn highest_quota(&self, configured: Option<u64>) -> Option<u64> {
+        let Self::Folder(storage, _) = self else { return None };
+        storage.highest_quota(configured)
     }
 
     async fn open(&mut self) -> Result<Loaded, StorageError> {

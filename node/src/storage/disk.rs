@@ -3,10 +3,12 @@
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use paxoskv_core::storage::StorageError;
 
 use super::names::UNFINISHED;
+use super::shortage::Shortage;
 use super::space::Space;
 
 const LOCK: &str = "store.lock";
@@ -24,6 +26,11 @@ pub(super) trait Disk: Send + Sync + 'static {
 
     fn space(&self) -> Space {
         Space::UNLIMITED
+    }
+
+    /// Blocks until this many bytes are free. Returns false if a write that needs them should fail instead.
+    fn wait_for_space(&self, _bytes: u64) -> bool {
+        false
     }
 
     /// Creates an empty file, replacing any file of that name.
@@ -56,6 +63,34 @@ pub(super) trait Disk: Send + Sync + 'static {
 
     /// Makes all earlier creations, renames and removals durable.
     fn sync_names(&self) -> io::Result<()>;
+}
+
+/// What a write does if the disk is full.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum WhenFull {
+    Fail,
+    /// It fails only if the disk [does not wait](Disk::wait_for_space).
+    Wait,
+}
+
+impl WhenFull {
+    /// Runs a write that needs `bytes` of space, and that is safe to repeat.
+    pub(super) fn write<T>(
+        self,
+        disk: &dyn Disk,
+        bytes: u64,
+        mut write: impl FnMut() -> io::Result<T>,
+    ) -> io::Result<T> {
+        let is_full = |error: &io::Error| {
+            matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+        };
+        loop {
+            match write() {
+                Err(error) if self == Self::Wait && is_full(&error) && disk.wait_for_space(bytes) => {}
+                result => return result,
+            }
+        }
+    }
 }
 
 /// A file open for writing.
@@ -109,6 +144,7 @@ pub(super) fn unfinished(name: &str) -> String {
 /// A local directory, locked against use by other processes.
 pub(super) struct Folder {
     path: PathBuf,
+    pub(super) shortage: Arc<Shortage>,
     _lock: Option<Lock>,
 }
 
@@ -135,7 +171,9 @@ impl Folder {
         let file = private().create(true).truncate(false).open(path.join(LOCK));
         let file = file.map_err(failed("open the lock file in"))?;
         match file.try_lock() {
-            Ok(()) => Ok(Self { path: path.to_path_buf(), _lock: Some(Lock(file)) }),
+            Ok(()) => {
+                Ok(Self { path: path.to_path_buf(), shortage: Arc::default(), _lock: Some(Lock(file)) })
+            }
             Err(TryLockError::WouldBlock) => Err(in_use(path)),
             Err(TryLockError::Error(error)) if error.kind() == io::ErrorKind::Unsupported => {
                 Err(StorageError::Failed(format!(
@@ -163,13 +201,17 @@ impl Folder {
         if file.as_ref().is_some_and(|file| matches!(file.try_lock(), Err(TryLockError::WouldBlock))) {
             return Err(in_use(path));
         }
-        Ok(Self { path: path.to_path_buf(), _lock: file.map(Lock) })
+        Ok(Self { path: path.to_path_buf(), shortage: Arc::default(), _lock: file.map(Lock) })
     }
 }
 
 impl Disk for Folder {
     fn space(&self) -> Space {
         Space::of(&self.path)
+    }
+
+    fn wait_for_space(&self, bytes: u64) -> bool {
+        self.shortage.wait(&self.path, bytes)
     }
 
     fn place(&self, name: &str) -> String {

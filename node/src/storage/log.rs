@@ -13,7 +13,7 @@ use std::sync::atomic::Ordering;
 use paxoskv_core::Opening;
 use paxoskv_core::storage::{Loaded, StorageError};
 
-use super::disk::{BLOCK, Disk};
+use super::disk::{BLOCK, Disk, WhenFull};
 use super::frame::{EncodedBatch, SECTOR, frame_len};
 use super::live::Live;
 use super::names::{Files, Name, Place, UNFINISHED};
@@ -134,7 +134,7 @@ impl Log {
         }
         let opening = files.opening().next();
         let length = plan.first_segment.min(disk.space().longest_segment());
-        let active = Segment::create(&*disk, Place::first(opening), length, extent.next)?;
+        let active = Segment::create(&*disk, Place::first(opening), length, extent.next, WhenFull::Fail)?;
         let live = Live::new(plan.grain, &records);
         let mut log = Self {
             disk,
@@ -171,9 +171,9 @@ impl Log {
         let Some(body) = batch.numbered(self.next) else { return Ok(()) };
         let min_length = (2 * SECTOR + frame_len(body.len())).next_multiple_of(BLOCK) as u64;
         while !self.active.can_hold(&body) {
-            self.begin_segment(min_length)?;
+            self.begin_segment(min_length, WhenFull::Wait)?;
         }
-        self.active.append(&body)?;
+        self.active.append(&*self.disk, &body)?;
         self.next += 1;
         self.live.apply(&body);
         self.tidy();
@@ -188,7 +188,7 @@ impl Log {
         self.rewritten();
         let is_busy = self.rewriting.is_some() || self.spare.as_ref().is_some_and(Task::is_running);
         // The removals may be in the active segment, and only closed segments are rewritten.
-        if !is_busy && self.has_shrunk() && self.begin_segment(0).is_err() {
+        if !is_busy && self.has_shrunk() && self.begin_segment(0, WhenFull::Fail).is_err() {
             self.failed_with = Some(self.live.bytes());
         }
     }
@@ -202,14 +202,14 @@ impl Log {
 
     /// Closes the active segment and switches to the spare. Without a spare, creates a segment of at least `min_length`
     /// bytes.
-    fn begin_segment(&mut self, min_length: u64) -> Result<(), StorageError> {
+    fn begin_segment(&mut self, min_length: u64, when_full: WhenFull) -> Result<(), StorageError> {
         // Preallocation may have failed on a full disk that has space again by now.
         let spare = self.spare.take().and_then(|spare| spare.wait().ok());
         let length = self.next_length().max(min_length);
         self.free_space_for(length);
         let fresh = match spare {
             Some(spare) => spare,
-            None => Segment::create(&*self.disk, self.active.place().next(), length, self.next)?,
+            None => Segment::create(&*self.disk, self.active.place().next(), length, self.next, when_full)?,
         };
         self.closed.segments.push(self.active.place());
         self.extent.segments += self.active.used();
@@ -255,7 +255,9 @@ impl Log {
     fn make_spare(&mut self) {
         let (disk, at) = (self.disk.clone(), self.active.place().next());
         let (length, next) = (self.next_length(), self.next);
-        self.spare = Some(Task::start(self.plan.inline, move || Segment::create(&*disk, at, length, next)));
+        self.spare = Some(Task::start(self.plan.inline, move || {
+            Segment::create(&*disk, at, length, next, WhenFull::Fail)
+        }));
     }
 
     fn is_old(&self) -> bool {

@@ -16,6 +16,7 @@
 //! | `tally` | Finding each key's last change |
 //! | `live` | Estimating how much of the log is still needed |
 //! | `space` | Free disk space |
+//! | `shortage` | Waiting for space on a full disk |
 //! | `log` | Openings, batches and segment rotation |
 //! | `task` | Background work |
 //! | `worker` | The storage thread |
@@ -39,6 +40,7 @@ mod read;
 mod replay;
 mod restore;
 mod segment;
+mod shortage;
 mod snapshot;
 mod space;
 mod tally;
@@ -49,6 +51,7 @@ mod worker;
 
 use std::future::poll_fn;
 use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::Poll;
 
 use futures::channel::oneshot;
@@ -69,6 +72,7 @@ use paxoskv_core::Opening;
 /// does not fit waits for a larger segment.
 ///
 /// On a disk with little free space, segments are shorter, the log is rewritten sooner, and batches may wait for that.
+/// On a full disk, batches wait until there is space.
 ///
 /// Writes run on a dedicated thread. Dropping the store blocks until that thread exits, and releases the directory
 /// lock. If a batch has taken 5 s, or closing takes 35 s, the thread is left behind and keeps the lock until it exits.
@@ -107,7 +111,14 @@ impl LogStorage {
         } else {
             restore::check(dir)?;
         }
+        storage.worker.shortage.may_wait.store(true, Relaxed);
         Ok(storage)
+    }
+
+    /// A flag that is set while the disk is full. It can be read during a batch.
+    #[cfg(feature = "_ws")]
+    pub(crate) fn full_flag(&self) -> std::sync::Arc<std::sync::atomic::AtomicBool> {
+        self.worker.shortage.is_full.clone()
     }
 
     fn lock(dir: &Path) -> Result<Self, StorageError> {
@@ -152,6 +163,11 @@ impl LogStorage {
         };
         names.any(|name| names::Name::parse(&name).is_some() || name == OLD)
             && aside::under_way(dir).is_none()
+    }
+
+    /// Returns whether the disk of `dir` is too full for a store to open. Always `false` on Windows.
+    pub fn is_disk_full(dir: &Path) -> bool {
+        space::Space::of(dir).is_full()
     }
 
     /// Reads all records of the store in `dir` without modifying it.
@@ -237,6 +253,11 @@ impl paxoskv_core::Storage for LogStorage {
             Some(bytes) if bytes < disk => Capacity::Memory { bytes },
             _ => Capacity::Disk { bytes: disk },
         })
+    }
+
+    fn highest_quota(&self, configured: Option<u64>) -> Option<u64> {
+        let wanted = configured.unwrap_or_else(crate::limits::memory_quota);
+        Some(crate::limits::memory_capacity().unwrap_or(wanted).min(wanted).min(self.worker.whole_disk_quota))
     }
 
     async fn open(&mut self) -> Result<Loaded, StorageError> {

@@ -2,7 +2,7 @@
 
 use paxoskv_core::storage::StorageError;
 
-use super::disk::{BLOCK, Disk, Output, publish, unfinished};
+use super::disk::{BLOCK, Disk, Output, WhenFull, publish, unfinished};
 use super::frame::{Body, Header, SECTOR, frame_len, frame_start, write_frame};
 use super::names::{Kind, Name, Place};
 use super::read::failed;
@@ -26,19 +26,22 @@ pub(super) struct Segment {
 impl Segment {
     /// Durably creates a zero-filled segment under a temporary name, then renames it. `next` is the current next batch
     /// number.
-    pub(super) fn create(disk: &dyn Disk, at: Place, length: u64, next: u64) -> Result<Self, StorageError> {
+    pub(super) fn create(
+        disk: &dyn Disk,
+        at: Place,
+        length: u64,
+        next: u64,
+        when_full: WhenFull,
+    ) -> Result<Self, StorageError> {
         let header = Header::salted(Name(Kind::Segment, at), length, next).map_err(StorageError::Failed)?;
         let name = header.name.to_string();
         let place = disk.place(&name);
-        let made = Self::reserve(disk, &header, &unfinished(&name)).and_then(|file| {
-            publish(disk, &name)?;
-            Ok(file)
-        });
-        let file = made.map_err(|error| {
-            // Free the space of the partial file, because the disk may be full.
-            let _ = disk.remove(&unfinished(&name));
-            failed("create", &place, &error)
-        })?;
+        // Free the space of the partial file, because the disk may be full.
+        let discard = |_: &std::io::Error| drop(disk.remove(&unfinished(&name)));
+        let file = when_full
+            .write(disk, length, || Self::reserve(disk, &header, &unfinished(&name)).inspect_err(discard))
+            .and_then(|file| publish(disk, &name).inspect_err(discard).map(|()| file))
+            .map_err(|error| failed("create", &place, &error))?;
         let partial = header.encode().to_vec();
         Ok(Self { file, header, place, end: SECTOR as u64, partial, buffer: Vec::new() })
     }
@@ -77,7 +80,7 @@ impl Segment {
     }
 
     /// Appends a frame and syncs it.
-    pub(super) fn append(&mut self, body: &Body) -> Result<(), StorageError> {
+    pub(super) fn append(&mut self, disk: &dyn Disk, body: &Body) -> Result<(), StorageError> {
         if !body.fits() {
             return Err(StorageError::Failed("a batch is larger than 4 GiB".into()));
         }
@@ -92,7 +95,10 @@ impl Segment {
         write_frame(&mut self.buffer, &self.header, start, body.bytes());
         self.buffer.resize(index(to), 0);
         let disk_failed = |error: std::io::Error| failed("write", &self.place, &error);
-        self.file.write_at(from, &self.buffer[padding..]).map_err(disk_failed)?;
+        // A copy-on-write file system needs space even for preallocated blocks.
+        WhenFull::Wait
+            .write(disk, to - from, || self.file.write_at(from, &self.buffer[padding..]))
+            .map_err(disk_failed)?;
         self.file.sync().map_err(disk_failed)?;
         self.buffer[index(end - end % BLOCK as u64)..index(end)].clone_into(&mut self.partial);
         self.end = end;

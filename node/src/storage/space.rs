@@ -2,16 +2,21 @@
 
 use std::path::Path;
 
-/// The free bytes of a directory's file system, where the system reports them.
+/// Segments are multiples of this many bytes on a disk with little space.
+const SHORTEST_SEGMENT: u64 = 64 << 10;
+
+/// A directory's file system, where the system reports it. All its files count as used.
 #[cfg(unix)]
 #[allow(clippy::useless_conversion)] // The types differ between systems.
-fn free(dir: &Path) -> Option<u64> {
+pub(super) fn file_system(dir: &Path) -> Option<Space> {
     let stats = nix::sys::statvfs::statvfs(dir).ok().filter(|stats| stats.blocks() > 0)?;
-    Some(u64::from(stats.blocks_available()).saturating_mul(stats.fragment_size().into()))
+    let [free, used] = [stats.blocks_available(), stats.blocks().saturating_sub(stats.blocks_free())]
+        .map(|blocks| u64::from(blocks).saturating_mul(stats.fragment_size().into()));
+    Some(Space { free, used })
 }
 
 #[cfg(not(unix))]
-fn free(_: &Path) -> Option<u64> {
+pub(super) fn file_system(_: &Path) -> Option<Space> {
     None
 }
 
@@ -31,7 +36,7 @@ impl Space {
         let files = std::fs::read_dir(dir).into_iter().flatten().flatten();
         let own = files.filter(|file| file.file_name().to_string_lossy().starts_with("store-"));
         let used = own.filter_map(|file| Some(file.metadata().ok()?.len())).sum();
-        free(dir).map_or(Self::UNLIMITED, |free| Self { free, used })
+        file_system(dir).map_or(Self::UNLIMITED, |all| Self { used, ..all })
     }
 
     /// The largest store that fits. The log has each value twice, and a rewrite adds a third copy while writes go on.
@@ -41,7 +46,12 @@ impl Space {
 
     /// The longest segment to preallocate, in whole blocks.
     pub(super) fn longest_segment(self) -> u64 {
-        (self.free / 16).max(1).next_multiple_of(64 << 10)
+        (self.free / 16).max(1).next_multiple_of(SHORTEST_SEGMENT)
+    }
+
+    /// Whether no further segment fits.
+    pub(super) fn is_full(self) -> bool {
+        self.free < SHORTEST_SEGMENT
     }
 
     /// The space if `bytes` of the store's files had not been written.

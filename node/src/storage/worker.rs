@@ -4,6 +4,7 @@
 //! are unknown until the store is reopened.
 
 use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::RecvTimeoutError;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::thread::{self, JoinHandle};
@@ -17,7 +18,8 @@ use super::convert::convert;
 use super::disk::{Disk, Folder};
 use super::frame::EncodedBatch;
 use super::log::{Log, Plan};
-use super::space::Space;
+use super::shortage::Shortage;
+use super::space::{Space, file_system};
 
 /// How often the disk's space is measured. Other programs may take or free some.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(1);
@@ -58,6 +60,9 @@ pub(super) struct Worker {
     jobs: Option<mpsc::Sender<Job>>,
     thread: JoinHandle<()>,
     report: Arc<Mutex<Report>>,
+    pub(super) shortage: Arc<Shortage>,
+    /// The largest store that fits if it has the disk to itself, in bytes, as of the start.
+    pub(super) whole_disk_quota: u64,
 }
 
 impl Worker {
@@ -66,16 +71,18 @@ impl Worker {
         let folder = Folder::open(path)?;
         super::aside::finish(path)?;
         convert(&folder, path)?;
+        let shortage = Arc::clone(&folder.shortage);
+        let whole_disk_quota = file_system(path).unwrap_or(Space::UNLIMITED).quota();
         let store = Store::new(Arc::new(folder), Plan::default());
         let (jobs, inbox) = mpsc::channel();
         let report =
             Arc::new(Mutex::new(Report { disk_quota: Space::of(path).quota(), writing_since: None }));
-        let shared = Arc::clone(&report);
+        let shared = (Arc::clone(&report), Arc::clone(&shortage));
         let thread = thread::Builder::new()
             .name("paxoskv-storage".into())
-            .spawn(move || work(store, &inbox, &shared))
+            .spawn(move || work(store, &inbox, &shared.0, &shared.1))
             .map_err(|error| StorageError::Failed(format!("cannot start the storage thread: {error}")))?;
-        Ok(Self { jobs: Some(jobs), thread, report })
+        Ok(Self { jobs: Some(jobs), thread, report, shortage, whole_disk_quota })
     }
 
     pub(super) fn disk_quota(&self) -> u64 {
@@ -93,6 +100,11 @@ impl Worker {
 impl Drop for Worker {
     fn drop(&mut self) {
         drop(self.jobs.take());
+        self.shortage.may_wait.store(false, Relaxed);
+        if self.shortage.is_full.load(Relaxed) {
+            // A batch that has only waited for space is about to fail, so its time starts again.
+            lock(&self.report).writing_since.iter_mut().for_each(|since| *since = Instant::now());
+        }
         // The thread unlocks the directory as it finishes. A join could not time out.
         let began = Instant::now();
         while !self.thread.is_finished() {
@@ -158,7 +170,7 @@ impl Store {
     }
 }
 
-fn work(mut store: Store, inbox: &mpsc::Receiver<Job>, report: &Mutex<Report>) {
+fn work(mut store: Store, inbox: &mpsc::Receiver<Job>, report: &Mutex<Report>, shortage: &Shortage) {
     let mut measured = Instant::now();
     loop {
         let untidy = store.log.as_mut().filter(|log| store.failed.is_none() && log.has_shrunk());
@@ -174,7 +186,11 @@ fn work(mut store: Store, inbox: &mpsc::Receiver<Job>, report: &Mutex<Report>) {
             Err(RecvTimeoutError::Disconnected) => return,
         }
         if measured.elapsed() >= MEASURE_INTERVAL {
-            let quota = store.disk.space().quota();
+            let space = store.disk.space();
+            if store.failed.is_none() {
+                shortage.record(space.is_full());
+            }
+            let quota = space.quota();
             measured = Instant::now();
             let known = &mut lock(report).disk_quota;
             // Each change is announced to all seats, so small ones are ignored.

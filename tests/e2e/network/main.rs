@@ -5,6 +5,7 @@
 mod counters;
 mod deployment;
 mod foreign_relay;
+mod full_disk;
 mod nemesis;
 mod paths;
 

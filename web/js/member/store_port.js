@@ -19,6 +19,8 @@ export class StorePort {
   quota = () => 0;
   /** @type {() => number | undefined} Returns the most bytes that the data directory allows, if there is one. */
   capacity = () => undefined;
+  /** @type {number | undefined} The same if the store had the disk to itself. */
+  ceiling;
 
   #create;
 

@@ -130,8 +130,19 @@ export class Files {
       await this.#log.sync();
       await writeAt(this.#log, layout.header(), 0);
     }
-    await writeAt(this.#log, bytes, at);
+    await this.#writeWhenFree(bytes, at);
     await this.#log.datasync();
+  }
+
+  /** Waits while the disk is full. Unlike a failed sync, a refused write is safe to repeat. */
+  async #writeWhenFree(bytes, at) {
+    for (const { signal } = this.#closed; ; await clock.sleep(LOOK, signal)) {
+      try {
+        return await writeAt(this.#log, bytes, at);
+      } catch (error) {
+        if (signal.aborted || !["ENOSPC", "EDQUOT"].includes(error.code)) throw error;
+      }
+    }
   }
 
   async #replace(entries) {
@@ -141,6 +152,10 @@ export class Files {
       await writeAt(file, layout.create(entries, SPARE), 0);
       await file.truncate(layout.reserved);
       await file.sync();
+    } catch (error) {
+      // The partial file may have taken the space that batches need.
+      await file.truncate(0).catch(() => {});
+      throw error;
     } finally {
       await file.close();
     }

@@ -24,17 +24,21 @@ async function fromMemory() {
   return (navigator?.deviceMemory * 2 ** 30 || MEMORY) / 48;
 }
 
-/** @type {(directory: string) => number} The bytes that are free, or that the store has already. */
+/**
+ * Returns the bytes that are free or that the store has already, and those that all programs together can use.
+ *
+ * @param {string} directory
+ */
 function spaceIn(directory) {
   const fs = builtin("fs");
   let existing = builtin("path").resolve(directory);
   const names = fs.existsSync(existing) ? fs.readdirSync(existing) : [];
   for (let depth = 0; depth < 64 && !fs.existsSync(existing); depth++) existing = builtin("path").dirname(existing);
-  const { bavail, blocks, bsize } = fs.statfsSync(existing);
+  const { bavail, bfree, blocks, bsize } = fs.statfsSync(existing);
   if (blocks === 0) throw new Error("the file system reports no size");
   let bytes = bavail * bsize;
   for (const name of names) bytes += fs.statSync(`${existing}/${name}`, { throwIfNoEntry: false })?.size ?? 0;
-  return bytes;
+  return { own: bytes, all: (blocks - bfree + bavail) * bsize };
 }
 
 /** @typedef {{ dials?: boolean, usesSiteData?: boolean }} Plan */
@@ -57,25 +61,30 @@ export async function defaultQuota(plan) {
 }
 
 /**
- * Measures the largest store that fits in a data directory. The result returns the last measurement and starts the
- * next, which runs after the replica's turn.
+ * Measures the largest store that fits in a data directory. `capacity` returns the last measurement and starts the
+ * next, which runs after the replica's turn. `ceiling` is what fits without the files of other programs.
  *
  * @param {string} directory
  */
 export function diskCapacity(directory) {
   /** @type {number | undefined} */
   let bytes;
+  /** @type {number | undefined} */
+  let ceiling;
   const measure = () => {
     try {
-      const next = Math.ceil(spaceIn(directory) / DISK_SHARE);
+      const { own, all } = spaceIn(directory);
+      const next = Math.ceil(own / DISK_SHARE);
+      ceiling = all / DISK_SHARE;
       if (bytes === undefined || Math.abs(next - bytes) > bytes / SMALL_CHANGE) bytes = next;
     } catch {
       // The runtime or the file system reports no space, so any earlier measurement stands.
     }
   };
   measure();
-  return () => {
+  const capacity = () => {
     queueMicrotask(measure);
     return bytes;
   };
+  return { capacity, ceiling };
 }

@@ -34,7 +34,7 @@ export interface Status {
   observers: number;
   /** The size of the store. Only `status()` reports it, if a seat with quotas answers within a second. */
   storeBytes?: number;
-  /** The smallest quota among the seats, likewise. */
+  /** The cluster's quota, likewise. */
   quotaBytes?: number;
   /** The seats whose disk, memory or settings limit the cluster, with remedies, likewise. Absent if there are none. */
   warnings?: string[];

@@ -41,6 +41,9 @@ extern "C" {
     /// The largest store that fits in the data directory, in bytes, as last measured.
     #[wasm_bindgen(method)]
     fn capacity(this: &Disk) -> Option<f64>;
+    /// The same if the store had the disk to itself.
+    #[wasm_bindgen(method, getter)]
+    fn ceiling(this: &Disk) -> Option<f64>;
 
     type Failure;
 
@@ -111,6 +114,10 @@ impl Storage for Log {
 
     fn max_quota(&self) -> Option<Capacity> {
         self.disk.capacity().map(|bytes| Capacity::Disk { bytes: bytes as u64 })
+    }
+
+    fn highest_quota(&self, configured: Option<u64>) -> Option<u64> {
+        Some((self.disk.ceiling()? as u64).min(configured.unwrap_or_else(|| self.default_quota())))
     }
 
     async fn open(&mut self) -> Result<Loaded, StorageError> {

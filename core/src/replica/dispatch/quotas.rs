@@ -1,10 +1,13 @@
-//! The exchange of quotas. Every seat stores everything, so the smallest quota applies to all.
+//! The exchange of quotas. Every seat stores everything, so the cluster's quota is the lower of two sizes:
+//!
+//! * the smallest of the seats' highest quotas, so that each seat can catch up once it has its space back;
+//! * the most for which a quorum has room now, so that writes are refused before full disks end the quorum.
 
 use super::findings::settings;
 use crate::replica::Replica;
 use crate::settings::millis;
 use crate::transport::LinkId;
-use crate::types::{Capacity, Limits, Severity};
+use crate::types::{Capacity, Limits, MIN_QUOTA, Severity};
 use crate::wire::versions::HAS_LIMITS;
 use crate::wire::{Claim, Message, Quota};
 
@@ -15,10 +18,12 @@ const REPEAT: u64 = 8;
 #[derive(Clone)]
 pub(in crate::replica) struct KnownQuota {
     pub(super) claim: Claim,
-    /// The quota in force.
+    /// What the store has room for now. It equals `highest` while the store is not linked.
     pub(super) bytes: u64,
-    /// Applies while the store is not linked, so that a seat that a full disk has stopped does not block the others.
-    highest: u64,
+    /// The most that it has had, or would have without other programs on its disk.
+    pub(super) highest: u64,
+    /// Whether the store holds a seat.
+    is_member: bool,
     /// Whether the store is this one, or linked to it.
     pub(super) is_up: bool,
     /// What the store itself has last announced.
@@ -40,18 +45,40 @@ impl Replica {
         configured_quota: Option<u64>,
         default_quota: u64,
         capacity: Option<Capacity>,
-        problems: &[String],
+        highest: Option<u64>,
     ) {
+        let Some(claim) = self.cx.me.claim() else { return };
         let wanted = configured_quota.unwrap_or(default_quota);
         let capacity = capacity.filter(|capacity| capacity.bytes() <= wanted);
-        self.set_quota(capacity.map_or(wanted, Capacity::bytes).max(1));
-        let Some(own) = self.known_quota(self.cx.me.claim()) else { return };
-        let settings = settings::values(&self.cx.settings);
-        let limits = Some(Limits { configured_quota, capacity, settings, problems: problems.to_vec() });
-        if self.quotas[own].limits != limits {
-            self.quotas[own].limits = limits;
+        let bytes = capacity.map_or(wanted, Capacity::bytes).max(1);
+        let before = self.own_quota();
+        self.merge_quotas(claim, &[Quota { claim, bytes: highest.unwrap_or(bytes) }, Quota { claim, bytes }]);
+        let Some(own) = self.known_quota(Some(claim)) else { return };
+        let known = &mut self.quotas[own].limits;
+        if known.as_ref().is_none_or(|limits| limits.capacity != capacity) {
+            let settings = settings::values(&self.cx.settings);
+            let problems = known.take().map(|limits| limits.problems).unwrap_or_default();
+            *known = Some(Limits { configured_quota, capacity, settings, problems });
             self.announce_quotas();
         }
+        if before > Some(bytes) {
+            self.log_problems();
+        }
+    }
+
+    /// Announces what the host reports. Unlike the quota, this can change while a batch waits for the disk.
+    pub(crate) fn set_problems(&mut self, problems: Vec<String>) {
+        if let Some(own) = self.known_quota(self.cx.me.claim())
+            && let Some(limits) = &mut self.quotas[own].limits
+        {
+            limits.problems = problems;
+            self.announce_quotas();
+        }
+    }
+
+    /// What this store has room for now, in bytes.
+    pub(super) fn own_quota(&self) -> Option<u64> {
+        self.known_quota(self.cx.me.claim()).map(|own| self.quotas[own].bytes)
     }
 
     /// The index of a store's entry in `quotas`.
@@ -66,6 +93,8 @@ impl Replica {
     }
 
     pub(super) fn tick_quotas(&mut self) {
+        // Seats may have lost or regained their votes.
+        self.apply_quota();
         let ticks = millis(self.cx.now) / millis(self.cx.settings.heartbeat).max(1);
         if ticks.is_multiple_of(REPEAT) {
             self.announce_quotas();
@@ -78,9 +107,13 @@ impl Replica {
             size.expected = 0;
         }
         if ticks.is_multiple_of(16 * REPEAT) {
-            for found in self.findings().iter().filter(|found| found.severity == Severity::Problem) {
-                tracing::warn!("{}", found.text);
-            }
+            self.log_problems();
+        }
+    }
+
+    fn log_problems(&self) {
+        for found in self.findings().iter().filter(|found| found.severity == Severity::Problem) {
+            tracing::warn!("{}", found.text);
         }
     }
 
@@ -93,10 +126,10 @@ impl Replica {
         if !self.quotas.is_empty() {
             let (mut quotas, size) = (Vec::new(), self.registers.records().size.used());
             for &KnownQuota { claim, bytes, highest, .. } in &self.quotas {
-                quotas.push(Quota {
-                    claim,
-                    bytes: if claim.store == self.cx.me.store { bytes } else { highest },
-                });
+                quotas.push(Quota { claim, bytes: highest });
+                if claim.store == self.cx.me.store && bytes < highest {
+                    quotas.push(Quota { claim, bytes });
+                }
             }
             self.cx.outbox.send(&[link], &Message::Quotas { quotas, size });
         }
@@ -122,17 +155,23 @@ impl Replica {
         }
     }
 
+    /// Only the sender can lower its quota. Of its entries, the last is the current one.
     fn merge_quotas(&mut self, sender: Claim, quotas: &[Quota]) {
-        let mut has_news = false;
+        let (own, mut has_news) = (self.own_quota(), false);
         for &Quota { claim, bytes } in quotas {
-            let new = KnownQuota { claim, bytes, highest: bytes, is_up: false, limits: None };
+            let new =
+                KnownQuota { claim, bytes, highest: bytes, is_member: false, is_up: false, limits: None };
             match self.quotas.iter_mut().find(|known| known.claim.store == claim.store) {
                 Some(known) if known.claim.opening < claim.opening => *known = new,
-                Some(known) if known.claim != claim => continue,
-                Some(known) if claim == sender && known.bytes != bytes => {
-                    (known.bytes, known.highest) = (bytes, known.highest.max(bytes));
+                Some(known) if known.claim == claim => {
+                    if claim == sender {
+                        known.bytes = bytes;
+                    }
+                    if bytes <= known.highest {
+                        continue;
+                    }
+                    known.highest = bytes;
                 }
-                Some(known) if known.highest < bytes => known.highest = bytes,
                 None if claim == sender || self.membership.holds(self.cx.rules, claim.seat, claim.store) => {
                     self.quotas.push(new);
                 }
@@ -140,33 +179,58 @@ impl Replica {
             }
             has_news = true;
         }
-        if has_news {
-            self.review_quotas();
+        self.review_quotas();
+        if has_news || own != self.own_quota() {
             self.announce_quotas();
         }
     }
 
     /// Applies the quotas of the roster's stores. Those of other linked stores are kept, since they may get a seat.
     pub(super) fn review_quotas(&mut self) {
-        let (cx, peers, links, mut smallest) = (&self.cx, &self.peers, self.peers.seat_links(), u64::MAX);
-        self.quotas.retain_mut(|KnownQuota { claim, bytes, highest, is_up, .. }| {
-            let is_own = claim.store == cx.me.store;
+        let (cx, peers, links) = (&self.cx, &self.peers, self.peers.seat_links());
+        self.quotas.retain_mut(|KnownQuota { claim, bytes, highest, is_member, is_up, .. }| {
             let is_linked =
                 links.iter().any(|link| peers.hello(*link).is_some_and(|hello| hello.claim == Some(*claim)));
-            *is_up = is_own || is_linked;
+            *is_up = claim.store == cx.me.store || is_linked;
             if !*is_up {
                 *bytes = *highest;
             }
-            let counts = is_own || self.membership.holds(cx.rules, claim.seat, claim.store);
-            if counts {
-                smallest = smallest.min(*bytes);
-            }
-            counts || is_linked
+            *is_member = self.membership.holds(cx.rules, claim.seat, claim.store);
+            *is_member || *is_up
         });
-        let size = &mut self.registers.table.records.size;
-        size.quota = smallest;
         if peers.electorate().voters().is_empty() {
-            size.expected = 0;
+            self.registers.table.records.size.expected = 0;
         }
+        self.apply_quota();
+    }
+
+    /// Computes the cluster's quota, as the [module](self) describes.
+    fn apply_quota(&mut self) {
+        let mut quota = u64::MAX;
+        for known in
+            self.quotas.iter().filter(|known| known.is_member || known.claim.store == self.cx.me.store)
+        {
+            // Earlier releases accept a lower setting, which is a mistake.
+            if known.highest >= MIN_QUOTA {
+                quota = quota.min(known.highest);
+            }
+            if known.is_up && known.bytes < quota && !self.quorum_holds_more_than(known.bytes) {
+                quota = known.bytes;
+            }
+        }
+        self.registers.table.records.size.quota = quota;
+    }
+
+    /// Whether a quorum of linked seats can vote and has room for more. A seat that announces no quota has room.
+    fn quorum_holds_more_than(&self, bytes: u64) -> bool {
+        let has_room = |claim| self.known_quota(claim).is_none_or(|known| self.quotas[known].bytes > bytes);
+        let (me, electorate) = (&self.cx.me, self.peers.electorate());
+        let mut seats =
+            usize::from(self.membership.is_member(me) && !self.stall.is_stalled() && has_room(me.claim()));
+        for &link in electorate.voter_links() {
+            let claim = self.peers.hello(link).and_then(|hello| hello.claim);
+            seats += usize::from(!self.peers.abstains(link) && has_room(claim));
+        }
+        seats >= electorate.quorum()
     }
 }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use paxoskv::storage::LogStorage;
 use paxoskv::{NativeBuilder, NativeNode, Seat, Secret, Settings, data_folder, native};
 use tracing::{info, warn};
 
@@ -18,15 +19,31 @@ const HEARTBEATS: u32 = 6;
 const MIN_PEER_TIMEOUT: Duration = Duration::from_millis(10 * HEARTBEATS as u64);
 const MIN_SESSION_GRACE: Duration = Duration::from_millis(20);
 
+/// How often a seat that cannot restart on a full disk checks for space.
+const SPACE_INTERVAL: Duration = Duration::from_secs(1);
+
 /// The file in the data directory in which `bootstrap` keeps the secret that it generated.
 pub(super) const SECRET_FILE: &str = "secret";
 
 /// An empty file with which `bootstrap` marks its data directory if it was given a secret.
 pub(super) const FOUNDER_FILE: &str = "founder";
 
-/// Starts a node in a seat.
+/// Starts a node in a seat. An existing store waits for space on a full disk, because a service manager may give up.
 pub(crate) async fn start(args: &NodeArgs, secret: &Option<Secret>, seat: u8) -> Result<NativeNode, Failure> {
-    start_as(args, secret, seat, None).await
+    let dir = seat_dir(args, seat).filter(|dir| LogStorage::exists(dir));
+    let is_full = || dir.as_deref().is_some_and(LogStorage::is_disk_full);
+    loop {
+        // Try first, because opening removes unfinished files.
+        match start_as(args, secret, seat, None).await {
+            Err(failure) if failure.code == "Storage" && is_full() => {
+                warn!("the disk is full: this seat starts once there is space ({})", failure.message);
+            }
+            started => return started,
+        }
+        while is_full() {
+            tokio::time::sleep(SPACE_INTERVAL).await;
+        }
+    }
 }
 
 /// Starts a node in `seat`, or a spare that stands in for the store in `stands_in`.

@@ -86,7 +86,7 @@ impl Core {
         let keys = gauge(registry, "keys", "Keys known to this node");
         let vacant = gauge(registry, "vacant_keys", "Vacant keys awaiting compaction");
         let store = gauge(registry, "store_bytes", "Size of this node's store, as the quota counts it");
-        let quota = gauge(registry, "quota_bytes", "Smallest quota among the seats");
+        let quota = gauge(registry, "quota_bytes", "The cluster's quota");
         let leases = gauge(registry, "leases", "Leases with attached keys");
         let missed =
             gauge(registry, "missed_decisions", "Decisions that this node has missed and has yet to fetch");

@@ -1,4 +1,4 @@
-//! The metrics that show a stalled disk, stores that differ, clock skew, and a bad certificate.
+//! The metrics that show a stalled or short disk, stores that differ, clock skew, and a bad certificate.
 
 use std::fmt;
 
@@ -18,11 +18,16 @@ pub(in crate::http) struct Trouble {
 impl Collector for Trouble {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut gauge = |name: &str, help: &str, value: u64| {
-            let gauge = ConstGauge::new(value as i64);
+            let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));
             gauge.encode(encoder.encode_descriptor(name, help, None, gauge.metric_type())?)
         };
         let counters = self.cluster.counters();
         gauge("disk_stalled", "1 while a write to this seat's disk hangs.", counters.is_stalled.into())?;
+        gauge(
+            "seat_quota_bytes",
+            "The largest store that this seat has room for.",
+            counters.seat_quota_bytes,
+        )?;
         gauge(
             "differing_keys",
             "Keys whose decided entries differ from another seat's.",

@@ -19,10 +19,11 @@ tests:
       - { series: 'paxoskv_store_bytes{job="paxoskv",cluster="bad"}', values: 100+0x15 }
       - { series: 'paxoskv_quota_bytes{job="paxoskv",cluster="bad"}', values: 100+0x15 }
       - { series: 'paxoskv_certificate_expiry_timestamp_seconds{cluster="bad"}', values: 86400+0x15 }
+      - { series: 'paxoskv_seat_quota_bytes{job="paxoskv",cluster="bad"}', values: 50+0x15 }
       - { series: 'paxoskv_certificate_valid{cluster="bad"}', values: 0+0x15 }
     promql_expr_test:
       - expr: count by (cluster) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples:
-          - { labels: '{cluster="bad"}', value: 8 } # All but NotScraped.
+          - { labels: '{cluster="bad"}', value: 9 } # All but NotScraped.
           - { labels: '{cluster="gone"}', value: 2 } # NoQuorum and NotScraped.

@@ -10,8 +10,9 @@ use crate::types::{Finding, Limits, Seat, Severity};
 /// What the reporting seat knows about one store.
 struct Store<'a> {
     seat: Seat,
-    /// In bytes.
+    /// Its current and its highest quota, in bytes.
     quota: u64,
+    highest: u64,
     is_up: bool,
     /// `None` while the store is down, or if its release announces none.
     limits: Option<&'a Limits>,
@@ -25,7 +26,8 @@ impl Replica {
         for seat in Seat::all(Seat::MAX) {
             for known in self.quotas.iter().filter(|known| known.claim.seat == seat) {
                 let limits = known.limits.as_ref().filter(|_| known.is_up);
-                let store = Store { seat, quota: known.bytes, is_up: known.is_up, limits };
+                let store =
+                    Store { seat, quota: known.bytes, highest: known.highest, is_up: known.is_up, limits };
                 for problem in limits.map_or(&[][..], |limits| &limits.problems) {
                     findings.push(Finding::new(
                         "node",
@@ -41,7 +43,7 @@ impl Replica {
                 }
             }
         }
-        quota::find(&seats, used, &mut findings);
+        quota::find(&seats, used, size.quota, &mut findings);
         settings::find(&seats, &mut findings);
         self.find_links(&mut findings);
         findings.extend(self.missing_votes());

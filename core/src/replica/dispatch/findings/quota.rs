@@ -1,4 +1,4 @@
-//! Which seats determine the cluster's quota, and why.
+//! Which seats determine the cluster's quota or fall short of it, and why.
 
 use super::{Store, group, list};
 use crate::types::{Capacity, Finding, Limits, Severity};
@@ -11,11 +11,11 @@ const NEARLY_FULL: u64 = 5;
 /// So is one with fewer free bytes than this, whatever its quota.
 const MIN_FREE: u64 = 4 << 10;
 
-/// The smallest quota is worth a warning once another seat's is this many times as large.
+/// A quota is worth a warning once another seat's is this many times as large.
 const UNEVEN: u64 = 2;
 
-fn is_nearly_full(store: &Store<'_>, used: u64) -> bool {
-    store.quota.saturating_sub(used) < (store.quota / NEARLY_FULL).max(MIN_FREE)
+fn is_nearly_full(quota: u64, used: u64) -> bool {
+    quota.saturating_sub(used) < (quota / NEARLY_FULL).max(MIN_FREE)
 }
 
 /// Whether the store has less capacity than its operator has asked for.
@@ -46,29 +46,41 @@ fn describe(store: &Store<'_>) -> String {
     format!("to {} bytes by {cause}{despite}: {remedy}", store.quota)
 }
 
-pub(super) fn find(seats: &[Store<'_>], used: u64, findings: &mut Vec<Finding>) {
-    let Some(smallest) = seats.iter().min_by_key(|store| store.quota) else { return };
-    let is_uneven = seats.iter().any(|store| store.quota / UNEVEN >= smallest.quota);
-    let severity = if is_nearly_full(smallest, used) {
-        Severity::Problem
-    } else if is_uneven || is_capped(smallest) {
-        Severity::Warning
-    } else {
-        Severity::Background
+/// `quota` is the cluster's.
+pub(super) fn find(seats: &[Store<'_>], used: u64, quota: u64, findings: &mut Vec<Finding>) {
+    let severity_of = |bytes: u64, store: &Store<'_>| {
+        if is_nearly_full(bytes, used) {
+            Severity::Problem
+        } else if is_capped(store) || seats.iter().any(|other| other.quota / UNEVEN >= bytes) {
+            Severity::Warning
+        } else {
+            Severity::Background
+        }
     };
-    let limiting = |store: &Store<'_>| {
-        (store.quota == smallest.quota || is_nearly_full(store, used)).then(|| describe(store))
+    // The cluster's quota is some seat's current one, or else some seat's highest.
+    let current = seats.iter().find(|store| store.quota == quota);
+    let decisive = current.or_else(|| seats.iter().find(|store| store.highest == quota));
+    let limits = |store: &Store<'_>| {
+        let bytes = if current.is_some() { store.quota } else { store.highest };
+        bytes == quota || is_nearly_full(store.quota.max(quota), used)
     };
-    for (why, seats) in group(seats, &limiting) {
+    let severity = decisive.map_or(Severity::Background, |store| severity_of(quota, store));
+    let is_short = |store: &Store<'_>| store.quota < quota && severity_of(store.quota, store) > severity;
+    for (why, seats) in group(seats, &|store| (limits(store) && !is_short(store)).then(|| describe(store))) {
         let verb = if seats.len() == 1 { "limits" } else { "limit" };
         let text = format!("{} {verb} the store ({used} bytes used) {why}", list(&seats));
         findings.push(Finding::new(TOPIC, severity, Some("StoreFull"), text));
+    }
+    for store in seats.iter().filter(|store| is_short(store)) {
+        let text =
+            format!("{} is short of space ({used} bytes used), limited {}", store.seat, describe(store));
+        findings.push(Finding::new(TOPIC, severity_of(store.quota, store), None, text));
     }
 }
 
 /// A spare's quota applies only once it has a seat, when it is too late for a warning.
 pub(super) fn of_spare(spare: &Store<'_>, used: u64) -> Option<Finding> {
-    is_nearly_full(spare, used).then(|| {
+    is_nearly_full(spare.quota, used).then(|| {
         let text =
             format!("the node that waits for {} would limit the store {}", spare.seat, describe(spare));
         Finding::new(TOPIC, Severity::Problem, None, text)
