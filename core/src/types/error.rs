@@ -129,6 +129,10 @@ pub enum Error {
         /// The cluster's quota, in bytes.
         quota: u64,
     },
+    /// A [retry](crate::Swap::retry) came after the cluster had dropped the write's result. The write may have won,
+    /// but cannot take effect any more. Do not retry again.
+    #[error("the write's result is no longer known: read the key")]
+    Forgotten,
 }
 
 impl Error {
@@ -166,11 +170,11 @@ impl Error {
     }
 
     /// Returns the error's code, which is the same in every language and API. [`Error::Removed`] has the code
-    /// `Refused`.
+    /// `Refused`, and [`Error::Forgotten`] has `Timeout`.
     pub fn code(&self) -> &'static str {
         match self {
             Self::NoQuorum { .. } => "NoQuorum",
-            Self::Timeout { .. } => "Timeout",
+            Self::Timeout { .. } | Self::Forgotten => "Timeout",
             Self::LeaseEnded => "LeaseEnded",
             Self::TooLarge { .. } => "TooLarge",
             Self::Closed => "Closed",

@@ -13,7 +13,7 @@ const LAST: u128 = (1 << 48) - 1;
 /// The CBOR head of a lane's 10 bytes.
 const LANE_HEAD: u8 = 0x4a;
 
-/// Identifies a swap, so that it can be [retried](crate::Swap::retry_of) at any node.
+/// Identifies a swap, so that it can be [retried](crate::Swap::retry) at any node.
 ///
 /// An ID consists of a *lane*, which is 80 random bits, and a number below 2⁴⁸. A client waits for one swap per lane at
 /// a time, and gives each a higher number. Seats keep one small record per lane until it has been idle for

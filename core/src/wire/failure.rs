@@ -42,7 +42,8 @@ impl From<Error> for Failure {
             Error::NoQuorum { connected, quorum, cluster_size, effect: _ } => {
                 Self::NoQuorum { connected, quorum, cluster_size }
             }
-            Error::Timeout { effect: _ } => Self::Timeout {},
+            // A seat reports a forgotten result as an outcome of its own.
+            Error::Timeout { effect: _ } | Error::Forgotten => Self::Timeout {},
             Error::LeaseEnded => Self::LeaseEnded {},
             Error::TooLarge { what, size, limit } => Self::TooLarge { what, size, limit },
             Error::Closed => Self::Closed {},

@@ -18,11 +18,13 @@ pub(super) struct Problem {
     detail: String,
     /// The `WWW-Authenticate` value (RFC 6750, section 3).
     challenge: Option<&'static str>,
+    /// Whether a write's result is lost, so that repeating it is pointless.
+    is_forgotten: bool,
 }
 
 impl Problem {
     pub(super) fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Self {
-        Self { status, code, detail: detail.into(), challenge: None }
+        Self { status, code, detail: detail.into(), challenge: None, is_forgotten: false }
     }
 
     /// The request is malformed.
@@ -51,6 +53,11 @@ impl Problem {
             let why = "the entry was erased, expired or lost its session during the write, which may have taken \
                        effect before that: read the key before you repeat the write";
             return Self::new(StatusCode::GATEWAY_TIMEOUT, error.code(), why);
+        }
+        if error == Error::Forgotten {
+            let why = "this repeat came after the retention time, so the write's result is no longer known; it may \
+                       have won, but cannot take effect any more: read the key instead of repeating the write";
+            return Self { is_forgotten: true, ..Self::new(StatusCode::GATEWAY_TIMEOUT, error.code(), why) };
         }
         let is_unsure = matches!(
             error,
@@ -89,7 +96,11 @@ impl Problem {
             Error::LeaseEnded => {
                 "the entry ended during the swap: the new value may have been visible briefly"
             }
-            Error::Timeout { effect: Effect::Unknown } | Error::NoQuorum { effect: Effect::Unknown, .. } => {
+            Error::Timeout { effect: Effect::Unknown } => {
+                "the result is not known: the swap may still take effect, and repeating it then returns 412 unless \
+                 both requests have a Paxoskv-Swap-Id"
+            }
+            Error::NoQuorum { effect: Effect::Unknown, .. } => {
                 "no quorum answered in time: the swap may still take effect, and repeating it then returns 412 \
                  unless both requests have a Paxoskv-Swap-Id"
             }
@@ -114,7 +125,13 @@ impl Problem {
 
     pub(super) fn to_json(&self) -> Json {
         let title = self.status.canonical_reason().unwrap_or("Error");
-        object!({ "title": title, "status": self.status.as_u16(), "code": self.code, "detail": &self.detail })
+        let mut problem = object!({
+            "title": title, "status": self.status.as_u16(), "code": self.code, "detail": &self.detail,
+        });
+        if self.is_forgotten {
+            problem["forgotten"] = Json::Bool(true);
+        }
+        problem
     }
 }
 

@@ -48,6 +48,11 @@ export class HttpError extends PaxosError {
   }
 }
 
+/** A timeout that no repeat can resolve, because the cluster has dropped the write's result. */
+class ForgottenResult extends HttpError {
+  forgotten = true;
+}
+
 /**
  * Unlike the `invalid` of other entries, it has `outcomeUnknown`, as every error of this client does.
  *
@@ -63,6 +68,7 @@ export const invalid = (detail) => new HttpError({ code: "InvalidArgument", deta
  */
 export const isTransient = (error) =>
   error instanceof HttpError &&
+  !(error instanceof ForgottenResult) &&
   !["Unsupported", "StoreFull"].includes(error.code) &&
   (["Closed", "Timeout", "NoQuorum"].includes(error.code) || error.status === 429 || (error.status ?? 0) >= 500);
 
@@ -168,5 +174,6 @@ export async function attempt(address, request, { check, parse, read }) {
   const isFromNode = problem.status === status && typeof problem.code === "string";
   const why = (response.headers.get("content-type") ?? "text/plain").startsWith("text/plain") ? excerpt(text) : "";
   if (!isFromNode) problem = { detail: `${address} answered ${status} ${statusText}`.trim() + why, ...problem };
+  if (isFromNode && problem.forgotten === true) throw new ForgottenResult(problem, status, true);
   throw new HttpError(problem, status, isWrite && status >= 500 && !(isFromNode && [503, 507].includes(status)));
 }

@@ -8,7 +8,7 @@ use crate::types::{Effect, Error, KeyVersion, SwapId};
 use crate::wire::{Op, Outcome};
 
 impl Swap {
-    /// Gives the swap an ID, so that it can be [retried](Self::retry_of) after a timeout or the loss of this node.
+    /// Gives the swap an ID, so that it can be [retried](Self::retry) after a timeout or the loss of this node.
     pub fn id(self, id: SwapId) -> Self {
         Self { identified: Some(Try { id, is_retry: false, run: swap }), ..self }
     }
@@ -18,9 +18,15 @@ impl Swap {
     ///
     /// The key, the version and the value must be the same, and the lane must not have been used since. A cluster that was
     /// restored meanwhile has no record of the first try. After [`keep_names_for`](crate::Settings::keep_names_for),
-    /// the retry can fail with [`Error::Timeout`] because the outcome is no longer known.
-    pub fn retry_of(self, id: SwapId) -> Self {
+    /// the retry can fail with [`Error::Forgotten`], which is final.
+    pub fn retry(self, id: SwapId) -> Self {
         Self { identified: Some(Try { id, is_retry: true, run: swap }), ..self }
+    }
+
+    /// Like [`retry`](Self::retry), but reports a forgotten result as [`Error::Timeout`].
+    pub fn retry_of(self, id: SwapId) -> Self {
+        let run = |call, attempt| forgotten_as_timeout(swap(call, attempt));
+        Self { identified: Some(Try { id, is_retry: true, run }), ..self }
     }
 }
 
@@ -30,10 +36,25 @@ impl Erase {
         Self { identified: Some(Try { id, is_retry: false, run: erase }), ..self }
     }
 
-    /// Repeats the erase that had this [ID](Self::id), like [`Swap::retry_of`].
-    pub fn retry_of(self, id: SwapId) -> Self {
+    /// Repeats the erase that had this [ID](Self::id), like [`Swap::retry`].
+    pub fn retry(self, id: SwapId) -> Self {
         Self { identified: Some(Try { id, is_retry: true, run: erase }), ..self }
     }
+
+    /// Like [`retry`](Self::retry), but reports a forgotten result as [`Error::Timeout`].
+    pub fn retry_of(self, id: SwapId) -> Self {
+        let run = |call, attempt| forgotten_as_timeout(erase(call, attempt));
+        Self { identified: Some(Try { id, is_retry: true, run }), ..self }
+    }
+}
+
+fn forgotten_as_timeout<T: 'static>(call: BoxFuture<T>) -> BoxFuture<T> {
+    Box::pin(async move {
+        match call.await {
+            Err(Error::Forgotten) => Err(Error::Timeout { effect: Effect::Unknown }),
+            result => result,
+        }
+    })
 }
 
 fn swap(swap: Swap, attempt: Try<Swap, Option<Chosen>>) -> BoxFuture<Option<Chosen>> {
@@ -48,7 +69,11 @@ fn swap(swap: Swap, attempt: Try<Swap, Option<Chosen>>) -> BoxFuture<Option<Chos
         let is_overtaken = |chosen: &Chosen| {
             !chosen.won() && chosen.generation() == expected.generation && chosen.version() > expected.next()
         };
-        match swapped(id.to_key(), send(attempt.is_retry).await?)? {
+        let outcome = send(attempt.is_retry).await?;
+        if attempt.is_retry && matches!(outcome, Outcome::Forgotten {}) {
+            return Err(Error::Forgotten);
+        }
+        match swapped(id.to_key(), outcome)? {
             // A proxy may have repeated the request without marking it. Only the receipt can tell.
             Some(chosen) if !attempt.is_retry && is_overtaken(&chosen) => match send(true).await? {
                 // The version was replaced long before this first try.
@@ -80,9 +105,8 @@ fn erase(erase: Erase, attempt: Try<Erase, bool>) -> BoxFuture<bool> {
         let send = |is_retry| call.run(Op::Swap { id: id.clone(), expected, value: None, request, is_retry });
         let is_over = state.generation > generation;
         let outcome = match send(attempt.is_retry || is_over).await {
-            Ok(Outcome::Forgotten {}) if attempt.is_retry || !is_over => {
-                Err(Error::Timeout { effect: Effect::Unknown })
-            }
+            Ok(Outcome::Forgotten {}) if attempt.is_retry => Err(Error::Forgotten),
+            Ok(Outcome::Forgotten {}) if !is_over => Err(Error::Timeout { effect: Effect::Unknown }),
             // A proxy may have repeated the request without marking it. Only the receipt can tell.
             Ok(Outcome::Value { .. } | Outcome::Absent { .. }) if !attempt.is_retry && !is_over => {
                 send(true).await

@@ -59,11 +59,13 @@ fn only_a_retry_gets_an_unknown_outcome_for_an_old_version() {
     let last = site.run(client.set("key", &2)).unwrap().version();
     site.pass(4_000);
     assert_eq!(site.run(client.swap("key", first, &1).retry_of(won)).err(), unknown);
+    assert_eq!(site.run(client.swap("key", first, &1).retry(won)).err(), Some(Error::Forgotten));
     assert!(!site.run(client.swap("key", first, &3).id(late)).unwrap().unwrap().won());
 
     assert_eq!(site.run(client.erase("key").if_version(last).id(erased)), Ok(true));
     site.pass(4_000);
     assert_eq!(site.run(client.erase("key").if_version(last).retry_of(erased)).err(), unknown);
+    assert_eq!(site.run(client.erase("key").if_version(last).retry(erased)), Err(Error::Forgotten));
     assert_eq!(site.run(client.erase("key").if_version(last).id(late.next())), Ok(false));
 }
 

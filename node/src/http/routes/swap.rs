@@ -65,7 +65,7 @@ impl Conditional<'_> {
             let swap = match self.attempt {
                 Attempt::Unidentified => swap,
                 Attempt::First(id) => swap.id(id),
-                Attempt::Retry(id) => swap.retry_of(id),
+                Attempt::Retry(id) => swap.retry(id),
             };
             let chosen = swap.timeout(self.deadline.left()).await.map_err(Problem::of_swap)?;
             let Some(chosen) = chosen else { return Ok(None) };
@@ -105,7 +105,7 @@ impl Conditional<'_> {
             _ if self.condition.ignores_revisions() => erase.only(version.generation),
             Attempt::Unidentified => erase.if_version(version),
             Attempt::First(id) => erase.if_version(version).id(id),
-            Attempt::Retry(id) => erase.if_version(version).retry_of(id),
+            Attempt::Retry(id) => erase.if_version(version).retry(id),
         };
         erase.await.map_err(Problem::of_entry)
     }

@@ -63,6 +63,11 @@ fn queues_updates_of_one_key() {
 }
 
 #[test]
+fn a_forgotten_result_ends_the_retries() {
+    play("forgottenResult", &Cluster::up(&["--keep-names-for", "1s"]));
+}
+
+#[test]
 fn a_long_wait_is_one_request() {
     direct_with_secret("keptAlive");
 }

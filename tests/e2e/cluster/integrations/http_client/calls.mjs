@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { LONG, connect, given, hangUp, increment, proxy, tokenOf, urls, warnings } from "./setup.mjs";
+import { LONG, connect, given, hangUp, increment, proxy, tokenOf, until, urls, warnings } from "./setup.mjs";
 
 const { nodes } = given;
 const client = connect(urls);
@@ -241,4 +241,20 @@ export async function failover() {
   process.kill(nodes[0].pid, "SIGKILL");
   assert.equal((await connect(urls).update("k", increment)).value, 2);
   await assert.rejects(connect(urls[0]).set("k", 3), { code: "Closed", outcomeUnknown: false });
+}
+
+export async function forgottenResult() {
+  const first = await client.set("k", 0);
+  let attempts = 0;
+  const loseUntilForgotten = async (response, { url, headers }) => {
+    if (attempts++ > 0) return;
+    await other.set("k", 2);
+    const retry = { "if-match": headers["if-match"], "paxoskv-swap-id": `${headers["paxoskv-swap-id"]};retry` };
+    const repeat = async (node) => (await fetch(node + url, { method: "PUT", headers: retry, body: "1" })).json();
+    for (const node of urls) await until(async () => !(await repeat(node)).won);
+    assert.equal((await repeat(urls[0])).forgotten, true);
+    hangUp(response);
+  };
+  const swap = connect(await proxy("PUT", loseUntilForgotten)).swap("k", first, 1, { timeout: LONG });
+  await assert.rejects(swap, { code: "Timeout", status: 504, outcomeUnknown: true, message: /read the key/ });
 }
