@@ -19,6 +19,7 @@ use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
 
 use super::bodies::{Download, Upload};
+use super::probes::Probed;
 use super::slots::Slot;
 use super::stall::Impatient;
 use super::{Connection, Unauthenticated};
@@ -74,7 +75,8 @@ impl Client {
         }
     }
 
-    fn socket(&self, tcp: TcpStream) -> Impatient<TcpStream> {
+    fn socket(&self, tcp: TcpStream) -> Impatient<Probed> {
+        let tcp = Probed::new(tcp, Arc::clone(&self.slot.probes));
         Impatient::new(tcp, READ_TIMEOUT, Arc::clone(&self.is_upgraded), Arc::clone(&self.slot))
     }
 

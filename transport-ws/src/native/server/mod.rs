@@ -4,6 +4,7 @@
 
 mod bodies;
 mod client;
+mod probes;
 mod slots;
 mod stall;
 

@@ -18,6 +18,7 @@ use paxoskv_links::dialing::Overtime;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::probes::Probes;
 use crate::native::capacity::{Eviction, Place, Queue, ThrottledLog, lock};
 
 /// How long an idle connection is safe from eviction, so that a burst of clients cannot evict each other unheard.
@@ -86,7 +87,13 @@ impl Slots {
         };
         let eviction = Eviction::default();
         let state = Mutex::new(State { busy: 0, idle: Some(self.idle.enter(1, &eviction)) });
-        Some(Arc::new(Slot { slots: Arc::clone(self), _permit: permit, eviction, state }))
+        Some(Arc::new(Slot {
+            slots: Arc::clone(self),
+            _permit: permit,
+            eviction,
+            probes: Arc::default(),
+            state,
+        }))
     }
 
     /// Closes one of the connections that have been idle for longest, and returns whether there was one.
@@ -106,6 +113,7 @@ pub struct Slot {
     _permit: OwnedSemaphorePermit,
     /// Closes the connection. After an upgrade, the handler has to wait for it.
     pub eviction: Eviction,
+    pub(super) probes: Arc<Probes>,
     state: Mutex<State>,
 }
 
@@ -138,6 +146,12 @@ impl Slot {
     pub(super) fn may_stay_open(&self) -> bool {
         let Slots { free, headroom, idle, max_idle, .. } = &*self.slots;
         free.available_permits() >= *headroom && idle.weight() < max_idle / 2
+    }
+
+    /// Runs `work`. Meanwhile, the connection is closed if the client's machine goes silent.
+    pub async fn probe_during<T>(&self, work: impl Future<Output = T>) -> T {
+        let _probing = self.probes.start();
+        work.await
     }
 
     /// Marks the connection as busy for the rest of its life.
