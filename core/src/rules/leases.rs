@@ -140,6 +140,8 @@ super::group::group! { $ leases:
     holders_renew_themselves: HoldersRenewThemselves,
     /// A named request is granted only with a renewal, because its client relies on it for a TTL from when it was sent.
     named_requests_renew: NamedRequestsRenew,
+    /// A request or release is refused if its name holds another claim, which would end with it.
+    names_hold_one_claim: NamesHoldOneClaim,
     /// A TTL session that the cluster does not have, as after a restore, gets no keys and no state that can be renewed.
     unknown_sessions_are_gone: UnknownSessionsAreGone,
     /// No claim is attached to a session that has been suspended. An old proposal to end it could win at any time.

@@ -2,13 +2,14 @@
 //!
 //! Nothing is ever decided there, so a seat whose release lacks a report answers that its key is absent.
 
-use crate::codec::encode;
+use crate::codec::{decode, encode};
 use crate::types::KeyId;
 
 const USAGE: &str = "$usage";
 const VACANT_KEYS: &str = "$vacant";
 const FINDINGS: &str = "$findings";
 const HEALTH: &str = "$health";
+const CLAIMS: &str = "$claims";
 const LEAVE_NOTICE: &str = "$standing";
 
 /// What one seat reports about itself, without consulting a quorum.
@@ -25,6 +26,11 @@ pub enum Report {
         /// Whether to start a new comparison of all entries.
         compare: bool,
     },
+    /// Some keys of claims whose accepted or learned entry names a latch. Only native seats have this report.
+    Claims {
+        /// The latch's nonce.
+        latch: [u8; 16],
+    },
 }
 
 impl Report {
@@ -34,11 +40,15 @@ impl Report {
             Self::VacantKeys => (VACANT_KEYS, encode(&0u64)),
             Self::Findings => (FINDINGS, encode(&0u64)),
             Self::Health { compare } => (HEALTH, encode(&compare)),
+            Self::Claims { latch } => (CLAIMS, encode(&latch)),
         };
         KeyId::join(bucket, &key)
     }
 
     pub(super) fn of_key(id: &KeyId) -> Option<Self> {
+        if cfg!(not(target_family = "wasm")) && id.is_in(CLAIMS) {
+            return decode(id.key()).ok().map(|latch| Self::Claims { latch });
+        }
         let [report, compare] = [false, true].map(|compare| Self::Health { compare });
         [Self::Usage, Self::VacantKeys, Self::Findings, report, compare]
             .into_iter()
@@ -54,7 +64,6 @@ pub(super) fn leave_notice_key() -> KeyId {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::codec::decode;
     use crate::wire::Op;
 
     #[test]

@@ -3,6 +3,7 @@
 #![cfg(target_os = "linux")]
 
 mod counters;
+mod dead_waiters;
 mod deployment;
 mod foreign_relay;
 mod full_disk;

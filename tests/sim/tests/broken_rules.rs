@@ -160,6 +160,7 @@ const BY_STEPS: &[&str] = &[
     "check_before_grant",
     "holders_renew_themselves",
     "named_requests_renew",
+    "names_hold_one_claim",
     "unknown_sessions_are_gone",
     "claims_avoid_late_ends",
     "releases_end_whole_claims",

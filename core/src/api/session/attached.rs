@@ -10,9 +10,10 @@ use std::ops::Range;
 use super::renewal;
 use crate::api::call::{Call, unexpected};
 use crate::api::found::Found;
+use crate::codec::decode;
 use crate::rules::Rules;
-use crate::types::{Bucket, CLAIMS, Error, Key, KeyId, SessionId, SessionInfo};
-use crate::wire::{Op, Outcome};
+use crate::types::{Bucket, CLAIMS, Error, Key, KeyId, Lease, SessionId, SessionInfo};
+use crate::wire::{Op, Outcome, Report};
 
 /// A session whose closing loses against this many renewals in a row is evidently in use, and stays open.
 const MAX_CLOSINGS: usize = 8;
@@ -64,6 +65,18 @@ impl<'a> Attached<'a> {
     pub(crate) async fn read(&self, id: KeyId) -> Result<Option<Found>, Error> {
         let found = self.call.state(Op::Get { id }).await?.found;
         Ok(found.filter(|found| found.leases().contains(&self.session.lease())))
+    }
+}
+
+impl Call {
+    /// The keys of claims that may be attached to a latch, as far as one seat knows.
+    pub(crate) async fn claims_of(&self, latch: &Lease) -> Result<Vec<KeyId>, Error> {
+        let Lease::Latch { nonce } = *latch else { return Ok(Vec::new()) };
+        match self.run(Op::Report { report: Report::Claims { latch: nonce } }).await? {
+            Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).unwrap_or_default()),
+            // The seat lacks this report.
+            _ => Ok(Vec::new()),
+        }
     }
 }
 

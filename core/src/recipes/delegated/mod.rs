@@ -6,6 +6,7 @@
 //! acquiring and releasing take one round each. `compat` has what only clients of earlier releases need.
 
 mod compat;
+mod reuse;
 
 use std::future::{pending, poll_fn};
 use std::pin::pin;
@@ -24,6 +25,7 @@ use crate::rules::Rules;
 pub use crate::types::RequestNumber;
 use crate::types::{Effect, Error, Lease, SessionId, SessionInfo, Value};
 use compat::Waiter;
+use reuse::Named;
 
 /// How long a request runs before it watches for its withdrawal and its session's end. Those only cut a wait short: a
 /// put whose lease has ended cannot win.
@@ -133,6 +135,19 @@ pub enum Answer {
     Taken,
     /// The given session has this TTL, and not the expected one.
     OtherTtl(Duration),
+    /// The request's name holds another claim. The request has had no effect.
+    NameInUse,
+}
+
+/// The result of a [`release`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Released {
+    /// The request holds nothing, and cannot be granted any more.
+    Done,
+    /// The session has ended.
+    NoSession,
+    /// The request's name holds another claim. The release has had no effect.
+    NameInUse,
 }
 
 impl From<Option<Holding>> for Answer {
@@ -158,7 +173,12 @@ impl Request {
                 let (latch, ttl) = match name {
                     Some(name) => {
                         let latch = name.latch(session)?;
-                        (Some(latch), recent_info(&call, session).await?.ok_or(Error::LeaseEnded)?.ttl)
+                        let info = recent_info(&call, session).await?.ok_or(Error::LeaseEnded)?;
+                        let named = Named { kind: self.kind, claim: &self.name, latch: &latch };
+                        if named.is_in_use(&call).await? {
+                            return Ok(Answer::NameInUse);
+                        }
+                        (Some(latch), info.ttl)
                     }
                     None => (None, compat::renew_first(&self, &call, session, expected).await?),
                 };
@@ -255,26 +275,32 @@ pub async fn open_for_claim(
     Ok(Session::open_for_claim(&within(cluster, timeout), ttl, Some(label)).await?.detach())
 }
 
-/// Releases or withdraws a named request. Returns `false` if the session has ended.
+/// Releases or withdraws a named request for the lock or leadership `claim`.
 ///
 /// # Errors
 /// [`Error::Unsupported`] if the session has no such names, or a timeout.
 pub async fn release(
     cluster: &Cluster,
+    kind: Kind,
+    claim: &str,
     session: SessionId,
     name: RequestName,
     timeout: Duration,
-) -> Result<bool, Error> {
+) -> Result<Released, Error> {
     let (call, latch) = (within(cluster, timeout), name.latch(session)?);
     // The latch of a session that was never opened would stay on record.
     if recent_info(&call, session).await?.is_none() {
-        return Ok(false);
+        return Ok(Released::NoSession);
+    }
+    let named = Named { kind, claim, latch: &latch };
+    if named.would_release_another(&call).await? {
+        return Ok(Released::NameInUse);
     }
     call.end(latch).await?;
     if name == RequestName::Own {
         call.close_after_opener(session);
     }
-    Ok(true)
+    Ok(Released::Done)
 }
 
 /// Like [`Cluster::session_info`], but a seat needs no round trip. The session may have ended.

@@ -211,9 +211,10 @@ impl Call {
             | Outcome::Status { .. }
             | Outcome::Clock { .. }
             | Outcome::Names { .. } => false,
-            Outcome::Value { .. } => {
-                !matches!(self.op, Op::Report { report: Report::Usage | Report::Findings })
-            }
+            Outcome::Value { .. } => !matches!(
+                self.op,
+                Op::Report { report: Report::Usage | Report::Findings | Report::Claims { .. } }
+            ),
             Outcome::Keys { items, .. } => !items.is_empty(),
             Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. } | Op::Report { .. }),
             _ => true,

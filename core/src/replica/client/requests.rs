@@ -6,7 +6,7 @@ use super::checks::{check_end, check_entry, check_id, check_size, check_swap};
 use super::clock::QuorumClock;
 use super::listing;
 use super::routing::{request_limit, upload_size, writes_revision};
-use super::scans::Scans;
+use super::scans::{Scans, claims};
 use super::walks::Start;
 use super::watches::{Seen, Watches};
 use crate::replica::peers::Electorate;
@@ -475,7 +475,12 @@ fn report_on_store(registers: &Registers, report: Report) -> Outcome {
     match report {
         Report::Usage => Outcome::report(&registers.records().size.usage()),
         Report::VacantKeys => Outcome::report(&(registers.sweep.vacant() as u64)),
-        Report::Findings | Report::Health { .. } => Outcome::Failed { error: not_executed() },
+        Report::Claims { latch } if cfg!(not(target_family = "wasm")) => {
+            Outcome::report(&claims(&registers.table, latch))
+        }
+        Report::Findings | Report::Health { .. } | Report::Claims { .. } => {
+            Outcome::Failed { error: not_executed() }
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, FRAME, Origin, slow_link_time};
 use crate::transport::LinkId;
 use crate::types::{CallId, ENDS, Error, NodeId, SESSIONS};
-use crate::wire::{Op, Outcome};
+use crate::wire::{Op, Outcome, Report};
 
 /// The timeout of the first seat. It doubles with each seat that times out, but by at most [`MAX_GROWTH`] on average:
 /// the reply of an abandoned seat is discarded, so in a slow cluster any fixed timeout could expire every time.
@@ -71,6 +71,10 @@ pub(super) fn is_renewal(op: &Op) -> bool {
 
 /// Whether a seat answers the operation from its own state, without a quorum.
 pub(crate) fn is_local(op: &Op) -> bool {
+    // This report is a step of a lock request, which must not wait for a slow seat.
+    if matches!(op, Op::Report { report: Report::Claims { .. } }) {
+        return false;
+    }
     matches!(op, Op::Status {} | Op::Peek { .. } | Op::Report { .. } | Op::Keys { .. } | Op::Backup { .. })
 }
 
@@ -182,6 +186,7 @@ pub(super) fn is_hedgeable(cx: &Context, op: &Op, since: Duration) -> bool {
         op if value_length(op) > FRAME => is_recent(),
         Op::Put { turn: Some(_), .. } => is_recent() || !cx.rules.waiters_keep_their_place(),
         Op::Attached { .. } | Op::Names { .. } | Op::Combine {} | Op::List { .. } | Op::Range { .. } => true,
+        Op::Report { report } => matches!(report, Report::Claims { .. }),
         op => matches!(
             op,
             Op::Put { .. }
@@ -202,6 +207,8 @@ pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
     limit.saturating_add(match op {
         op if waits_by_design(op) => 0,
         op if is_renewal(op) => limit,
+        // A seat answers this at once.
+        Op::Report { report: Report::Claims { .. } } => limit,
         _ => limit / 8,
     })
 }

@@ -12,7 +12,7 @@ use crate::replica::peers::Electorate;
 use crate::replica::registers::{Cut, Table};
 use crate::replica::runtime::{Context, Event, Origin};
 use crate::sorted::{Gather, Map, Set};
-use crate::types::{Epoch, KeyId, Seat, Seats, SessionId};
+use crate::types::{Epoch, KeyId, Lease, Seat, Seats, SessionId};
 use crate::wire::{Message, Outcome};
 
 /// The number of keys in a full reply.
@@ -135,4 +135,11 @@ pub(crate) fn attached(table: &Table, session: SessionId, after: Option<&KeyId>)
         }
     }
     first
+}
+
+/// The content of [`Report::Claims`](crate::wire::Report::Claims).
+pub(super) fn claims(table: &Table, nonce: [u8; 16]) -> Vec<KeyId> {
+    let keys =
+        table.leases.keys(&Lease::Latch { nonce }).into_iter().filter_map(|slot| table.records.id(slot));
+    keys.filter(|id| id.is_claim()).take(PAGE).cloned().gather()
 }

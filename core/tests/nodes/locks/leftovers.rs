@@ -41,7 +41,7 @@ fn named_requests_leave_nothing() {
         async move {
             let session = seat.open_session().ttl(TTL).await.unwrap().detach();
             acquire(seat.clone(), n.to_string(), session, number(n)).await.unwrap();
-            release(seat, session, number(n)).await.unwrap();
+            release(seat, n.to_string(), session, number(n)).await.unwrap();
         }
     };
     let own = |_: &mut World, seat: &Cluster, n: u64| {
@@ -49,7 +49,7 @@ fn named_requests_leave_nothing() {
         async move {
             let session = open_for_claim(seat.clone()).await;
             acquire(seat.clone(), n.to_string(), session, RequestName::Own).await.unwrap();
-            release(seat, session, RequestName::Own).await.unwrap();
+            release(seat, n.to_string(), session, RequestName::Own).await.unwrap();
         }
     };
     assert_eq!([growth(numbered), growth(own)], [0, 0]);
@@ -60,7 +60,7 @@ fn a_released_number_stays_ended_while_its_session_lasts() {
     let mut world = with_short_retention();
     let seats = [1, 2, 3].map(|seat| world.seat(seat));
     let session = world.run(seats[0].open_session().ttl(TTL)).unwrap();
-    world.run(release(seats[0].clone(), session.id(), number(1))).unwrap();
+    world.run(release(seats[0].clone(), "door".into(), session.id(), number(1))).unwrap();
     world.pass(Duration::from_secs(300));
     let late = world.run(acquire(seats[1].clone(), "door".into(), session.id(), number(1)));
     assert_eq!(late.err(), Some(Error::LeaseEnded));

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use paxoskv_core::recipes::delegated::{
-    self, Answer, Kind, Otherwise, Renewer, Request, RequestName, RequestNumber, Through,
+    self, Answer, Kind, Otherwise, Released, Renewer, Request, RequestName, RequestNumber, Through,
 };
 use paxoskv_core::{Cluster, Effect, Error, Rule, Rules, SessionId, Settings, Value};
 
-use super::site::Site;
+use super::site::{OBSERVER, Site, Stop};
 
 pub(super) const TTL: Duration = Duration::from_secs(8);
 
@@ -42,8 +42,13 @@ pub(super) async fn acquire(
     Ok(())
 }
 
-pub(super) async fn release(node: Cluster, session: SessionId, name: RequestName) -> Result<bool, Error> {
-    delegated::release(&node, session, name, PATIENCE).await
+pub(super) async fn release(
+    node: Cluster,
+    lock: String,
+    session: SessionId,
+    name: RequestName,
+) -> Result<Released, Error> {
+    delegated::release(&node, Kind::Lock, &lock, session, name, PATIENCE).await
 }
 
 pub(super) async fn open_for_claim(node: Cluster) -> SessionId {
@@ -77,7 +82,7 @@ fn a_release_at_any_node_ends_only_its_request() {
         site.run(acquire(site.at(1), lock.into(), session, number(n))).unwrap();
     }
     let [a, b] = ["a", "b"].map(|lock| site.begin(site.at(2).lock(lock)));
-    assert_eq!(site.run(release(site.at(3), session, number(0))), Ok(true));
+    assert_eq!(site.run(release(site.at(3), "a".into(), session, number(0))), Ok(Released::Done));
     site.pass(1_000);
     assert_eq!((a.is_done(), b.is_done()), (true, false));
 }
@@ -88,7 +93,9 @@ fn a_release_withdraws_a_request_that_waits_or_arrives_later() {
     let (session, held) = (open(&mut site), site.run(site.at(1).lock("a")).unwrap());
     let waiting = site.begin(acquire(site.at(2), "a".into(), session, number(0)));
     site.pass(500);
-    (0..2).for_each(|n| assert_eq!(site.run(release(site.at(3), session, number(n))), Ok(true)));
+    (0..2).for_each(|n| {
+        assert_eq!(site.run(release(site.at(3), "a".into(), session, number(n))), Ok(Released::Done))
+    });
     site.pass(100);
     assert_eq!(waiting.take(), Err(Error::LeaseEnded));
     drop(held);
@@ -118,7 +125,7 @@ fn a_failed_request_in_its_own_session_keeps_further_claims() {
     let further = site.run(site.at(3).lock("b").bound_to(&resumed)).unwrap();
     let waiting = site.begin(acquire(site.at(1), "a".into(), session, RequestName::Own));
     site.pass(500);
-    assert_eq!(site.run(release(site.at(2), session, RequestName::Own)), Ok(true));
+    assert_eq!(site.run(release(site.at(2), "a".into(), session, RequestName::Own)), Ok(Released::Done));
     site.pass(500);
     assert_eq!((waiting.take(), further.is_held()), (Err(Error::LeaseEnded), true));
 }
@@ -155,4 +162,58 @@ fn a_name_must_fit_its_session() {
         let refused = site.run(acquire(site.at(1), "a".into(), session, name));
         assert!(matches!(refused, Err(Error::Unsupported { .. })), "{refused:?}");
     }
+}
+
+#[test]
+fn a_number_in_use_is_refused() {
+    fn schedule() {
+        let mut site = Site::new();
+        let session = open(&mut site);
+        site.run(acquire(site.at(1), "a".into(), session, number(0))).unwrap();
+        site.pass(100);
+        for (node, kind, claim) in
+            [(1, Kind::Lock, "b"), (2, Kind::SharedLock, "b"), (OBSERVER, Kind::Leadership, "a")]
+        {
+            let (node, request) =
+                (site.at(node), Request { kind, ..request(claim.into(), session, number(0)) });
+            let answer = site.run(async move { request.acquire(&node).await });
+            assert!(matches!(answer, Ok(Answer::NameInUse)), "{answer:?}");
+        }
+        site.pass(100);
+        assert!(site.run(site.at(3).lock("a").try_now()).unwrap().is_none());
+    }
+    schedule();
+    assert!(Rules::without(Rule::NamesHoldOneClaim).fail(schedule));
+}
+
+#[test]
+fn a_release_of_another_lock_is_refused() {
+    fn schedule() {
+        let mut site = Site::new();
+        let (plain, for_claim) = (open(&mut site), site.run(open_for_claim(site.at(1))));
+        for (session, name) in [(plain, number(0)), (for_claim, RequestName::Own)] {
+            site.run(acquire(site.at(1), "a".into(), session, name)).unwrap();
+            for node in [3, 1, OBSERVER] {
+                assert_eq!(
+                    site.run(release(site.at(node), "b".into(), session, name)),
+                    Ok(Released::NameInUse)
+                );
+            }
+            assert!(site.run(site.at(3).lock("a").try_now()).unwrap().is_none());
+            assert_eq!(site.run(release(site.at(2), "a".into(), session, name)), Ok(Released::Done));
+        }
+    }
+    schedule();
+    assert!(Rules::without(Rule::NamesHoldOneClaim).fail(schedule));
+}
+
+#[test]
+fn a_seat_that_missed_the_grant_checks_the_release() {
+    let mut site = Site::new();
+    let session = open(&mut site);
+    site.pass(100);
+    site.stop(3, Stop::Kill);
+    site.run(acquire(site.at(1), "a".into(), session, number(0))).unwrap();
+    site.start(3, Settings::default());
+    assert_eq!(site.run(release(site.at(3), "b".into(), session, number(0))), Ok(Released::NameInUse));
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use paxoskv_core::Cluster;
-use paxoskv_core::recipes::delegated::RequestName;
+use paxoskv_core::recipes::delegated::{Released, RequestName};
 
 use super::remote::{TTL, acquire, number, open_for_claim, release};
 use paxoskv_support::virtual_time::World;
@@ -57,12 +57,12 @@ fn a_native_lock_and_its_release_take_two_round_trips() {
 
 #[test]
 fn a_numbered_request_and_its_release_take_two_round_trips() {
-    let cycle = |world: &mut World, seat: Cluster, name| {
+    let cycle = |world: &mut World, seat: Cluster, name: String| {
         let session = world.run(seat.open_session().ttl(TTL)).unwrap().detach();
         world.pass(TTL / 4);
         async move {
-            acquire(seat.clone(), name, session, number(0)).await.unwrap();
-            assert_eq!(release(seat, session, number(0)).await, Ok(true));
+            acquire(seat.clone(), name.clone(), session, number(0)).await.unwrap();
+            assert_eq!(release(seat, name, session, number(0)).await, Ok(Released::Done));
         }
     };
     assert_eq!(most_round_trips(cycle), 2);
@@ -70,11 +70,11 @@ fn a_numbered_request_and_its_release_take_two_round_trips() {
 
 #[test]
 fn a_request_in_its_own_session_and_its_release_take_two_round_trips() {
-    let cycle = |world: &mut World, seat: Cluster, name| {
+    let cycle = |world: &mut World, seat: Cluster, name: String| {
         let session = world.run(open_for_claim(seat.clone()));
         async move {
-            acquire(seat.clone(), name, session, RequestName::Own).await.unwrap();
-            assert_eq!(release(seat, session, RequestName::Own).await, Ok(true));
+            acquire(seat.clone(), name.clone(), session, RequestName::Own).await.unwrap();
+            assert_eq!(release(seat, name, session, RequestName::Own).await, Ok(Released::Done));
         }
     };
     assert_eq!(most_round_trips(cycle), 2);

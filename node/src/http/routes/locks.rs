@@ -1,14 +1,16 @@
 //! Acquiring and releasing locks and leaderships. The rules are in [`delegated`], and this module translates them.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Path, Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::recipes::delegated::{self, Answer, Otherwise, Renewer, Through};
+use paxoskv_core::recipes::delegated::{self, Answer, Otherwise, Released, Renewer, Through};
 use paxoskv_core::{Error, Generation, SessionId, Value};
-use tokio::time::Instant;
+use paxoskv_transport_ws::Slot;
+use tokio::time::{Instant, timeout};
 
 use super::cut_off::until_cut_off;
 use super::keep_alive;
@@ -23,8 +25,11 @@ use crate::json::ordered::objects::millis;
 use crate::json::ordered::{Json, object};
 use crate::pass::Action;
 
-/// The longest wait of a request that is kept alive. Its comments detect a client that has gone.
+/// The longest wait of a request that is kept alive.
 const LONGEST_KEPT_ALIVE: Duration = Duration::from_secs(30 * 24 * 3600);
+
+/// How long a request waits before its connection is probed, which takes several system calls.
+const UNPROBED: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Copy)]
 enum Kind {
@@ -33,6 +38,13 @@ enum Kind {
 }
 
 impl Kind {
+    fn exclusive(self) -> delegated::Kind {
+        match self {
+            Self::Lock => delegated::Kind::Lock,
+            Self::Election => delegated::Kind::Leadership,
+        }
+    }
+
     fn noun(self) -> &'static str {
         match self {
             Self::Lock => "lock",
@@ -63,7 +75,8 @@ pub(super) async fn lock(
     rights.require(Need::Claim(Action::Write, &name))?;
     let if_free = needs_absence(request.method(), request.headers())?;
     let value = Value::new(&query.by.as_deref().unwrap_or("an HTTP client"))?;
-    Claim { served, kind: Kind::Lock, name, value, query, rights, started: Instant::now() }
+    let slot = request.extensions().get().cloned();
+    Claim { served, kind: Kind::Lock, name, value, query, rights, slot, started: Instant::now() }
         .respond(if_free, ())
         .await
 }
@@ -88,6 +101,7 @@ pub(super) async fn campaign(
         value,
         query,
         rights,
+        slot: head.extensions.get().cloned(),
         started: Instant::now(),
     }
     .respond(needs_absence(&head.method, &head.headers)?, reserved)
@@ -103,6 +117,8 @@ struct Claim {
     value: Value,
     query: HoldQuery,
     rights: Rights,
+    /// The connection, unless the application serves these routes with a server of its own.
+    slot: Option<Arc<Slot>>,
     started: Instant,
 }
 
@@ -111,10 +127,17 @@ impl Claim {
     async fn respond(self, only_if_free: bool, reserved: impl Send + 'static) -> Result<Response, Problem> {
         let (interval, expiry) = (self.query.keep_alive, self.rights.expiry());
         let cluster = self.served.cluster.clone();
-        let answer = Box::pin(async move {
+        let slot = self.slot.clone();
+        let mut request = Box::pin(self.run_if(only_if_free));
+        let answer = async move {
             let _reserved = reserved;
-            self.run_if(only_if_free).await
-        });
+            match (timeout(UNPROBED, &mut request).await, slot) {
+                (Ok(answer), _) => answer,
+                // A waiter whose machine has died would otherwise get the lock, and hold it for a whole TTL.
+                (Err(_), Some(slot)) => slot.probe_during(request).await,
+                (Err(_), None) => request.await,
+            }
+        };
         match interval {
             Some(interval) => keep_alive::respond(cluster, interval, expiry, answer).await,
             None => Ok(axum::Json(answer.await?).into_response()),
@@ -217,8 +240,7 @@ impl Claim {
     async fn acquire(&self, through: Through) -> Result<Answer, Error> {
         let kind = match self.kind {
             Kind::Lock if self.query.shared.0 => delegated::Kind::SharedLock,
-            Kind::Lock => delegated::Kind::Lock,
-            Kind::Election => delegated::Kind::Leadership,
+            kind => kind.exclusive(),
         };
         let otherwise = match (self.query.steal.0, self.queues()) {
             (true, _) => Otherwise::Steal,
@@ -236,6 +258,7 @@ impl Claim {
         match answer {
             Answer::Granted(holding) => Ok(holding),
             Answer::Taken => Err(self.taken()),
+            Answer::NameInUse => Err(name_in_use("give each request of a session a new number")),
             Answer::OtherTtl(ttl) => {
                 let why = format!("this session has a TTL of {ttl:?}, which cannot change: omit ttl");
                 Err(Problem::new(StatusCode::CONFLICT, "InvalidArgument", why))
@@ -270,6 +293,11 @@ impl Claim {
 
 fn granted(token: Generation, id: SessionId, ttl: Duration) -> Json {
     object!({ "token": token.0, "session": id.to_string(), "ttl_ms": millis(ttl) })
+}
+
+fn name_in_use(advice: &str) -> Problem {
+    let why = format!("the session holds another lock or leadership with this value of request: {advice}");
+    Problem::new(StatusCode::CONFLICT, "InvalidArgument", why)
 }
 
 fn ended() -> Problem {
@@ -319,8 +347,15 @@ async fn release(
         if token.is_some() {
             warn("token", "this parameter has no effect with request");
         }
-        let released = delegated::release(&served.cluster, id, request, deadline.left()).await;
-        return released.map_err(Problem::of_change)?.then_some(StatusCode::NO_CONTENT).ok_or_else(gone);
+        let released =
+            delegated::release(&served.cluster, kind.exclusive(), &name, id, request, deadline.left()).await;
+        return match released.map_err(Problem::of_change)? {
+            Released::Done => Ok(StatusCode::NO_CONTENT),
+            Released::NoSession => Err(gone()),
+            Released::NameInUse => {
+                Err(name_in_use("nothing was released; name that one, or end the session"))
+            }
+        };
     }
     let released = match kind {
         Kind::Lock => served.cluster.lock(&name).timeout(deadline.left()).release_for(id, token).await,

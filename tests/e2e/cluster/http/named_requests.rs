@@ -34,6 +34,19 @@ fn a_session_for_a_claim_ends_with_it() {
 }
 
 #[test]
+fn a_number_belongs_to_one_lock() {
+    let cluster = Cluster::up(&[]);
+    let session = session_of(&at(&cluster, 1, "POST /v1/sessions?ttl=10m"));
+    let send = |request| at(&cluster, 1, &format!("{request}?session={session}&request=0"));
+    send("POST /v1/locks/a").is(200);
+    for request in ["POST /v1/locks/b", "DELETE /v1/locks/b", "DELETE /v1/elections/a"] {
+        assert_eq!(send(request).is(409).json()["code"], "InvalidArgument");
+    }
+    at(&cluster, 2, "POST /v1/locks/a?wait=0s").is(409);
+    send("DELETE /v1/locks/a").is(204);
+}
+
+#[test]
 fn bad_names_are_refused() {
     let cluster = Cluster::up(&[]);
     let session = session_of(&at(&cluster, 1, "POST /v1/sessions?ttl=10m"));

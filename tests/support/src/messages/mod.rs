@@ -224,6 +224,7 @@ fn report() -> impl Strategy<Value = Report> {
         Just(Report::VacantKeys),
         Just(Report::Findings),
         any::<bool>().prop_map(|compare| Report::Health { compare }),
+        any::<[u8; 16]>().prop_map(|latch| Report::Claims { latch }),
     ]
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::try_join;
 use paxoskv_core::recipes::delegated::{
-    self, Answer, Kind, Otherwise, Renewer, RequestName, RequestNumber, Through,
+    self, Answer, Kind, Otherwise, Released, Renewer, RequestName, RequestNumber, Through,
 };
 use paxoskv_core::{Cluster, Effect, Error, Generation, SessionId, Value};
 
@@ -229,15 +229,22 @@ impl Run {
         token: Option<Generation>,
         name: RequestName,
     ) -> Checked<bool> {
+        let (kind, claim) = match target {
+            Target::Lock(lock) => (Kind::Lock, lock),
+            Target::Election => (Kind::Leadership, ELECTION),
+        };
         let mut is_retry = false;
         loop {
             let (node, number) = (self.any_node(), self.oracle().release(target, id, token));
             self.log(format_args!("release {number} at node {node}: {name:?} of {id}"));
-            let result = delegated::release(&self.at(node), id, name, self.timeout()).await;
+            let result = delegated::release(&self.at(node), kind, claim, id, name, self.timeout()).await;
             self.log(format_args!("release {number}: {result:?}"));
-            if let Some(was_open) = tolerated(result)? {
+            if let Some(released) = tolerated(result)? {
+                if released == Released::NameInUse {
+                    return Err(format!("a release of the right claim is refused: release {number}"));
+                }
                 self.oracle().released(number);
-                return Ok(was_open || is_retry);
+                return Ok(released == Released::Done || is_retry);
             }
             is_retry = true;
             self.pause(100 * MS).await;
