@@ -10,11 +10,12 @@ use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use paxoskv::backup::{BackupReader, BackupWriter, try_restore};
 use paxoskv::json::ordered::{Json, object};
 use paxoskv::storage::{LogStorage, StorageError};
-use paxoskv::{Cluster, Contents, Error, SavedKey, Seat, data_folder};
+use paxoskv::{Backup, Cluster, Contents, Error, SavedKey, Seat, data_folder};
 
 use super::deadline::{Deadline, TIMEOUT, timed};
 use crate::cli::args::{BackupArgs, InspectArgs, RestoreArgs};
 use crate::cli::failure::{Exit, Failure};
+use crate::cli::output::spool::Spool;
 use crate::cli::output::{self, logs};
 use crate::cli::system::atomic_file::AtomicFile;
 
@@ -35,7 +36,8 @@ pub(crate) async fn save(cluster: &Cluster, args: &BackupArgs, deadline: Deadlin
         return write(cluster, pipe, name, deadline).await.map(drop);
     }
     let output_file = AtomicFile::create(name).map_err(write_failed)?;
-    let count = write(cluster, Synced { file: output_file.file(), unsynced: 0 }, name, deadline).await?;
+    let file = output_file.file().try_clone().map_err(write_failed)?;
+    let count = write(cluster, Synced { file, unsynced: 0 }, name, deadline).await?;
     let bytes = blocking(|| output_file.commit()).await.map_err(write_failed)?;
     output::line(&match args.call.json {
         true => object!({ "keys": count, "bytes": bytes }).to_string(),
@@ -44,13 +46,13 @@ pub(crate) async fn save(cluster: &Cluster, args: &BackupArgs, deadline: Deadlin
 }
 
 /// Syncs a file as it grows. One large sync at the end would stall a seat that uses the same disk.
-struct Synced<'a> {
-    file: &'a File,
+struct Synced {
+    file: File,
     /// In bytes.
     unsynced: usize,
 }
 
-impl Write for Synced<'_> {
+impl Write for Synced {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.unsynced >= 2 << 20 {
             self.file.sync_data()?;
@@ -69,25 +71,49 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send
 }
 
 /// Writes all keys, and returns the number of user keys that have a value.
-async fn write(cluster: &Cluster, to: impl Write, name: &Path, deadline: Deadline) -> Result<u64, Failure> {
+async fn write(
+    cluster: &Cluster,
+    to: impl Write + Send + 'static,
+    name: &Path,
+    mut deadline: Deadline,
+) -> Result<u64, Failure> {
+    let spool = Spool::start(to).map_err(|e| failed(name, &e))?;
+    let has_limit = deadline.left().is_some();
     let progress = key_counter();
     let copy = async {
         let status = timed!(cluster.status(), deadline).await?;
-        let mut keys = timed!(cluster.backup(), deadline);
-        let mut next = keys.next().await.transpose()?;
-        let mut out = BackupWriter::new(BufWriter::new(to), status).map_err(|e| failed(name, &e))?;
+        let mut keys = cluster.backup();
+        let mut next = next_key(cluster, &mut keys, deadline).await?;
+        let mut out = BackupWriter::new(BufWriter::new(&spool), status).map_err(|e| failed(name, &e))?;
         let mut count = 0;
         while let Some(key) = next {
             count += u64::from(has_user_value(&key));
             progress.inc(1);
             out.add(key).map_err(|e| failed(name, &e))?;
-            next = keys.next().await.transpose()?;
+            if spool.is_full() {
+                deadline.excluding(spool.ready()).await.map_err(|e| failed(name, &e))?;
+            }
+            next = next_key(cluster, &mut keys, deadline).await?;
         }
         out.finish().map(|_| count).map_err(|e| failed(name, &e))
     };
-    tokio::select! {
-        done = copy => done,
-        error = outage(cluster, &progress), if deadline.left().is_none() => Err(error.into()),
+    let count = tokio::select! {
+        done = copy => done?,
+        error = outage(cluster, &progress), if !has_limit => return Err(error.into()),
+    };
+    spool.drain().await.map(|()| count).map_err(|e| failed(name, &e))
+}
+
+/// The backup has no timeout of its own, which would include the waits for its reader.
+async fn next_key(
+    cluster: &Cluster,
+    keys: &mut Backup,
+    deadline: Deadline,
+) -> Result<Option<SavedKey>, Error> {
+    let Some(left) = deadline.left() else { return keys.next().await.transpose() };
+    match tokio::time::timeout(left, keys.next()).await {
+        Ok(next) => next.transpose(),
+        Err(_) => Err(cluster.status().timeout(TICK).await?.timed_out()),
     }
 }
 

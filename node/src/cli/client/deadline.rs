@@ -29,6 +29,14 @@ impl Deadline {
         self.0.map(|at| at.saturating_duration_since(Instant::now()))
     }
 
+    /// Runs a step whose time does not count, such as waiting for the reader of the output.
+    pub(crate) async fn excluding<T>(&mut self, step: impl Future<Output = T>) -> T {
+        let started = Instant::now();
+        let output = step.await;
+        self.0 = self.0.and_then(|at| at.checked_add(started.elapsed()));
+        output
+    }
+
     /// Runs a step that precedes the first request, so that a timeout is known to have had no effect.
     pub(crate) async fn limit<T>(self, step: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
         match self.0 {

@@ -2,12 +2,13 @@
 
 use futures::TryStreamExt;
 use paxoskv::json::ordered::objects;
-use paxoskv::{Cluster, Erasure, Key, json};
+use paxoskv::{Cluster, ErasePrefix, Erasure, Key, json};
 
 use super::deadline::{Deadline, timed};
 use crate::cli::args::EraseArgs;
 use crate::cli::failure::Failure;
 use crate::cli::output;
+use crate::cli::output::spool::Spool;
 
 pub(super) async fn run(
     cluster: &Cluster,
@@ -19,7 +20,14 @@ pub(super) async fn run(
     if args.call.json {
         return output::line(&objects::erase_report(&erase.await?).to_string());
     }
-    let (mut erasures, mut printed) = (erase.into_stream(), Ok(()));
+    let out = Spool::start(std::io::stdout()).map_err(output::failed)?;
+    let erased = spool_erasures(erase, &out).await;
+    erased.and(out.drain().await.map_err(output::failed))
+}
+
+/// The erase does not wait for the reader. At worst the spool holds all names, as the report for `--json` does.
+async fn spool_erasures(erase: ErasePrefix, out: &Spool) -> Result<(), Failure> {
+    let mut erasures = erase.into_stream();
     while let Some(erasure) = erasures.try_next().await? {
         let (result, key) = match erasure {
             Erasure::Erased(key) => ("erased", key),
@@ -27,7 +35,7 @@ pub(super) async fn run(
         };
         let key = json::display_key(Key::new(&key)?.cbor());
         // A closed pipe has status 0, so it must not stop the erase.
-        printed = printed.and_then(|()| output::line(&format!("{result} {key}")));
+        out.line(format!("{result} {key}")).ok();
     }
-    printed
+    Ok(())
 }

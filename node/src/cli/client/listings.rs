@@ -10,16 +10,36 @@ use super::deadline::{Deadline, timed};
 use crate::cli::args::{KeysArgs, ListingArgs, LocksArgs, SessionsArgs};
 use crate::cli::failure::Failure;
 use crate::cli::output;
+use crate::cli::output::spool::Spool;
 use crate::cli::system::warnings;
 
 /// Prints the keys with a prefix.
 pub(crate) async fn keys(cluster: &Cluster, args: &KeysArgs, deadline: Deadline) -> Result<(), Failure> {
-    let keys = with_warnings(cluster).keys(&args.prefix).bucket(&args.bucket);
-    let mut keys = configure(keys, &args.listing, deadline);
+    let out = Spool::start(std::io::stdout()).map_err(output::failed)?;
+    let listed = spool_keys(&with_warnings(cluster), args, deadline, &out).await;
+    out.drain().await.map_err(output::failed).and(listed)
+}
+
+async fn spool_keys(
+    cluster: &Cluster,
+    args: &KeysArgs,
+    mut deadline: Deadline,
+    out: &Spool,
+) -> Result<(), Failure> {
+    let list = |deadline| configure(cluster.keys(&args.prefix).bucket(&args.bucket), &args.listing, deadline);
+    let (mut keys, mut is_stale) = (list(deadline), false);
     while let Some(listed) = keys.try_next().await? {
-        match args.call.json {
-            true => print_json(objects::listed(&listed), keys.is_stale())?,
-            false => output::line(&json::display_key(listed.key.cbor()))?,
+        is_stale |= keys.is_stale();
+        let line = match args.call.json {
+            true => json_line(objects::listed(&listed), is_stale),
+            false => json::display_key(listed.key.cbor()),
+        };
+        out.line(line).map_err(output::failed)?;
+        if out.is_full() {
+            deadline.excluding(out.drain()).await.map_err(output::failed)?;
+            // A listing's deadline cannot move, so another one continues it.
+            let rest = list(deadline).after(listed.key);
+            keys = if is_stale { rest.local() } else { rest };
         }
     }
     Ok(())
@@ -37,7 +57,7 @@ pub(crate) async fn locks(cluster: &Cluster, args: &LocksArgs, deadline: Deadlin
             if let Json::Object(members) = &mut held {
                 members.swap_remove("name");
             }
-            print_json(held, is_stale)?;
+            output::line(&json_line(held, is_stale))?;
         } else {
             let session = held["session"].as_str().unwrap_or("no session");
             output::line(&format!("{kind} {}  {session}", describe(&held, "name")))?;
@@ -58,7 +78,7 @@ pub(crate) async fn sessions(
     let Collected { items, is_stale } = collect(sources, &args.listing, deadline).await?;
     for session in objects::sessions(items) {
         if args.call.json {
-            print_json(session, is_stale)?;
+            output::line(&json_line(session, is_stale))?;
             continue;
         }
         output::line(session["session"].as_str().unwrap_or_default())?;
@@ -100,11 +120,11 @@ async fn collect<const N: usize>(
     Ok(Collected { items: items.collect(), is_stale: sources.iter().any(|(_, keys)| keys.is_stale()) })
 }
 
-fn print_json(mut object: Json, is_stale: bool) -> Result<(), Failure> {
+fn json_line(mut object: Json, is_stale: bool) -> String {
     if is_stale {
         object["stale"] = Json::Bool(true);
     }
-    output::line(&object.to_string())
+    object.to_string()
 }
 
 /// Formats a holder as `printer  token 4  anna@laptop  since 2026-12-20T07:25:00Z`. `name` is the field that has the

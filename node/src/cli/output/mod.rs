@@ -4,9 +4,11 @@
 //! |---|---|
 //! | `logs` | Logs and errors on standard error |
 //! | `lines` | A line queue that never blocks on its reader |
+//! | `spool` | Long results, which wait for a slow reader |
 
 pub(super) mod lines;
 pub(super) mod logs;
+pub(super) mod spool;
 
 use std::io::{self, Write};
 
@@ -35,11 +37,15 @@ pub(crate) fn content(cbor: &[u8]) -> Result<(), Failure> {
 /// Like [`line()`], without a newline.
 pub(crate) fn bytes(bytes: &[u8]) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
-    let written = out.write_all(bytes).and_then(|()| out.flush());
-    written.map_err(|e| match e.kind() {
+    out.write_all(bytes).and_then(|()| out.flush()).map_err(failed)
+}
+
+/// Converts an error of standard output.
+pub(crate) fn failed(error: io::Error) -> Failure {
+    match error.kind() {
         io::ErrorKind::BrokenPipe => Failure::new(Exit::Done, "standard output is closed"),
-        _ => Failure::error(format!("cannot write to standard output: {e}")),
-    })
+        _ => Failure::error(format!("cannot write to standard output: {error}")),
+    }
 }
 
 /// Prints one line on a blocking thread, so that a slow reader cannot prevent cancellation.

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
+use paxoskv_harness::http::ask;
 use paxoskv_harness::processes::{Cluster, Process, Shell, Signal};
 
 /// A pipe with a name, in the cluster's folder.
@@ -95,6 +96,31 @@ fn output_that_is_not_read_is_no_error_and_errors_that_are_not_read_do_not_chang
     assert_eq!(full.end().status, Some(3));
     let full = Process::start_by(&by("exec \"$@\" >/dev/full"), &["ticket", "--at", &at], b"");
     assert!(full.end().failed(1).contains("cannot write to standard output"));
+}
+
+#[test]
+fn a_slow_reader_does_not_use_up_the_timeout() {
+    const KEYS: usize = 200;
+    let cluster = Cluster::up_on_tmpfs(&[]);
+    let at = cluster.address(1);
+    // The names overflow a pipe, and the values the command's own buffer.
+    let (name, value) = ("k".repeat(900), "v".repeat(32_000));
+    for n in 0..KEYS {
+        ask(&at, &format!("PUT /v1/kv/{name}{n}?erasable"), &[], value.as_bytes()).is(200);
+    }
+    let start = |command: &[&str], reader: &str| {
+        let script = format!("\"$@\" | {{ sleep 12; cat; }} | {reader}");
+        Process::start_by(&by(&script), &[command, &["--timeout", "10s", "--at", &at]].concat(), b"")
+    };
+    let check = |command: Process| {
+        let printed = command.end();
+        assert!(printed.err.is_empty(), "{printed:?}");
+        assert_eq!(printed.line().trim(), KEYS.to_string());
+    };
+    [start(&["keys", "--json"], "wc -l"), start(&["backup", "-"], "\"$1\" inspect --list - | wc -l")]
+        .into_iter()
+        .for_each(check);
+    check(start(&["erase", "--prefix", "k"], "wc -l"));
 }
 
 #[test]
