@@ -28,6 +28,9 @@ pub(crate) struct LockArgs {
     /// Maximum wait for the lock; 0 takes it only if it is free [default: no limit]
     #[arg(long, env = "PAXOSKV_TIMEOUT", value_name = "TIME", value_parser = time)]
     pub(crate) timeout: Option<Duration>,
+    /// Exit silently with this status, instead of failing with 4, if the lock is still held after --timeout
+    #[arg(long, env = "PAXOSKV_CONFLICT_EXIT_CODE", value_name = "N")]
+    pub(crate) conflict_exit_code: Option<u8>,
     /// Take the lock from its holder; the two commands can overlap, so check the fencing token
     #[arg(long, env = "PAXOSKV_STEAL", action = ArgAction::SetTrue)]
     pub(crate) steal: bool,
@@ -65,7 +68,7 @@ pub(crate) struct BecomeArgs {
 #[cfg(unix)]
 #[derive(Args, Debug)]
 pub(crate) struct KeepArgs {
-    /// Descriptor of a pipe whose closing kills the command and its descendants
+    /// Descriptor of a pipe for heartbeats, whose closing kills the command and its descendants
     pub(crate) lifeline: i32,
     /// Descriptor of a pipe for the command's wait status
     pub(crate) report: i32,

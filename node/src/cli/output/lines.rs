@@ -35,7 +35,8 @@ impl Lines {
     ) -> io::Result<Arc<Self>> {
         let lines = Arc::new(Self::default());
         let shared = Arc::clone(&lines);
-        std::thread::Builder::new().name("lines".into()).spawn(move || shared.write_all(write))?;
+        let thread = std::thread::Builder::new().name("lines".into());
+        without_signals(|| thread.spawn(move || shared.write_all(write)))?;
         Ok(lines)
     }
 
@@ -99,6 +100,25 @@ impl Lines {
         state.bytes -= line.len();
         Some(line)
     }
+}
+
+/// Has `spawn` start a thread that receives no signals. `lock` catches a signal only if every thread blocks it.
+#[cfg(target_os = "linux")]
+fn without_signals<T>(spawn: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    use nix::sys::signal::{SigSet, SigmaskHow, Signal};
+
+    let mut blocked = SigSet::all();
+    // With this one, a terminal stops the output of a background job.
+    blocked.remove(Signal::SIGTTOU);
+    let before = blocked.thread_swap_mask(SigmaskHow::SIG_BLOCK)?;
+    let spawned = spawn();
+    before.thread_set_mask()?;
+    spawned
+}
+
+#[cfg(not(target_os = "linux"))]
+fn without_signals<T>(spawn: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    spawn()
 }
 
 impl State {

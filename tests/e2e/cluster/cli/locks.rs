@@ -315,3 +315,83 @@ fn a_command_that_does_not_end_is_killed_before_the_next_holder_can_start() {
     let later = asked.map_or(0, |asked| ended.out.len() - asked);
     assert!(later < 15, "it went on for {later} hundredths of a second");
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn dies_of_ctrl_c_after_the_release() {
+    use std::io::Write;
+
+    let cluster = Cluster::up(&[]);
+    let at = cluster.address(1);
+    for (prelude, status) in [(":", -2), ("trap 'exit 130' INT", -2), ("trap 'sleep 1; exit 7' INT", 7)] {
+        let (mut terminal, by) = terminal(r#"exec "$@""#);
+        let script = format!("{prelude}; echo ready; while :; do sleep 0.1; done");
+        let lock = Process::start_by(
+            &by,
+            &["lock", "printer", "--ttl", "1h", "--at", &at, "--", "sh", "-c", &script],
+            b"",
+        );
+        lock.prints(0);
+        terminal.write_all(b"\x03").unwrap();
+        assert_eq!(lock.end().status, Some(status), "{prelude}");
+        locked(&cluster, &["--ttl", "1h", "--timeout", "0"], &["true"]).done();
+    }
+}
+
+#[test]
+fn forwards_signals_after_a_warning() {
+    let cluster = Cluster::up(&[]);
+    let (at, by) = (cluster.address(1), ["env", "PAXOSKV_MISSPELT=1"].map(str::to_owned));
+    let script = "trap 'exit 7' TERM; echo ready; while :; do sleep 0.1; done";
+    let lock = Process::start_by(
+        &by,
+        &["lock", "printer", "--ttl", "1h", "--at", &at, "--", "sh", "-c", script],
+        b"",
+    );
+    lock.prints(0);
+    lock.signal(Signal::SIGTERM);
+    assert_eq!(lock.end().status, Some(7));
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn children_stop_and_continue_with_the_holder() {
+    let cluster = Cluster::up(&[]);
+    let (at, script) = (cluster.address(1), "setsid sh -c 'echo $$; exec sleep 600' & wait");
+    let lock =
+        Process::start(&["lock", "printer", "--ttl", "1h", "--at", &at, "--", "sh", "-c", script], b"");
+    let child = lock.prints(0);
+    let status = || std::fs::read_to_string(format!("/proc/{child}/status")).unwrap();
+    for (signal, state) in
+        [(Signal::SIGSTOP, "stopped"), (Signal::SIGCONT, "sleeping"), (Signal::SIGSTOP, "stopped")]
+    {
+        lock.signal(signal);
+        until(state, || status().contains(state).then_some(()));
+    }
+    locked(&cluster, &["--ttl", "1h", "--steal"], &["true"]).done();
+    lock.signal(Signal::SIGCONT);
+    lock.end().failed(5);
+    assert_eq!(has_ended(&child), Some(()));
+}
+
+#[test]
+fn conflict_exit_code_means_a_held_lock() {
+    let cluster = Cluster::up(&["--peer-timeout", "1m"]);
+    let run = |code, timeout| {
+        locked(
+            &cluster,
+            &["--ttl", "1h", "--conflict-exit-code", code, "--timeout", timeout],
+            &["echo", "ran"],
+        )
+    };
+    assert_eq!(run("75", "1m").done().line(), "ran");
+    run("256", "0").failed(2);
+    paxoskv_harness::http::ask(&cluster.address(1), "POST /v1/locks/printer?ttl=1h", &[], b"").is(200);
+    for (code, timeout) in [("75", "0"), ("0", "0"), ("75", "3s")] {
+        let held = run(code, timeout);
+        assert_eq!((held.status, held.out.len(), held.err.len()), (code.parse().ok(), 0, 0), "{held:?}");
+    }
+    // The first seat still counts the others as up.
+    (2..=3).for_each(|seat| cluster.node(seat).signal(Signal::SIGSTOP));
+    run("75", "1s").failed(4);
+}

@@ -1,13 +1,13 @@
 //! The command that runs under the lock, and its descendants, on Unix.
 
 use std::ffi::OsString;
-use std::io::{self, PipeWriter};
+use std::io::{self, PipeWriter, Write};
 use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use nix::fcntl::{FcntlArg, FdFlag, fcntl};
+use nix::fcntl::{FcntlArg, FdFlag, OFlag, fcntl};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use tokio::io::AsyncReadExt;
@@ -29,8 +29,8 @@ const INTERRUPTS: [Signal; 4] = [Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT
 /// A running command. Dropping it makes the keeper kill the command and its descendants.
 pub(super) struct Running {
     keeper: Child,
-    /// The keeper waits for this pipe to close.
-    _lifeline: PipeWriter,
+    /// The keeper reads heartbeats from this pipe, until it closes.
+    lifeline: PipeWriter,
     /// The keeper writes the command's wait status to this pipe.
     report: Receiver,
     descendants: Descendants,
@@ -49,6 +49,7 @@ impl Running {
     fn start_keeper(command: &[OsString], variable: (&str, String)) -> io::Result<Self> {
         let mut descendants = Descendants::from_now()?;
         let ((watched, lifeline), (report, reporter)) = (io::pipe()?, io::pipe()?);
+        fcntl(&lifeline, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         let mut keeper = keeper::helper("as-keeper")?;
         for inherited in [watched.as_fd(), reporter.as_fd()] {
             fcntl(inherited, FcntlArg::F_SETFD(FdFlag::empty()))?;
@@ -58,7 +59,7 @@ impl Running {
         descendants.root = keeper::id_of(&keeper).unwrap_or_else(Pid::this);
         Ok(Self {
             keeper,
-            _lifeline: lifeline,
+            lifeline,
             report: Receiver::from_owned_fd(report.into())?,
             descendants,
             status: None,
@@ -113,6 +114,12 @@ impl Running {
         self.descendants.root = Pid::this();
         // This fails if the keeper has already exited.
         self.keeper.kill().await.ok();
+    }
+
+    /// Notifies the keeper that this process is running, and holds the lock.
+    pub(super) fn heartbeat(&mut self) {
+        // This fails if the keeper is stopped or has exited.
+        self.lifeline.write_all(&[0]).ok();
     }
 
     /// Forwards a signal to the command, unless that has already received it.

@@ -19,9 +19,25 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) struct Process {
     pub(super) id: Pid,
     pub(super) parent: Pid,
-    pub(super) is_zombie: bool,
+    /// The letter that `ps` shows.
+    state: char,
     /// The start time, which distinguishes processes with the same ID.
     started: String,
+}
+
+impl Process {
+    pub(super) fn is_zombie(&self) -> bool {
+        self.state == 'Z'
+    }
+
+    /// Whether a signal or a debugger has stopped the process.
+    pub(super) fn is_stopped(&self) -> bool {
+        matches!(self.state, 'T' | 't')
+    }
+
+    pub(super) fn identity(&self) -> (Pid, String) {
+        (self.id, self.started.clone())
+    }
 }
 
 /// The processes below `root`.
@@ -53,10 +69,9 @@ impl Descendants {
     /// Lists parents first: a script that outlived its child would run its next line.
     pub(super) fn scan(&mut self) -> io::Result<Vec<Process>> {
         let mut children = BTreeMap::<Pid, Vec<Process>>::new();
-        let identity = |process: &Process| (process.id, process.started.clone());
         let known: BTreeSet<Pid> = self.known.iter().map(|(id, _)| *id).collect();
-        for process in table()?.into_iter().filter(|process| !self.spared.contains(&identity(process))) {
-            let is_top = self.known.contains(&identity(&process)) && !known.contains(&process.parent);
+        for process in table()?.into_iter().filter(|process| !self.spared.contains(&process.identity())) {
+            let is_top = self.known.contains(&process.identity()) && !known.contains(&process.parent);
             children.entry(if is_top { self.root } else { process.parent }).or_default().push(process);
         }
         let (mut found, mut visited) = (children.remove(&self.root).unwrap_or_default(), 0);
@@ -64,7 +79,7 @@ impl Descendants {
             found.extend(children.remove(&parent.id).unwrap_or_default());
             visited += 1;
         }
-        self.known = found.iter().map(identity).collect();
+        self.known = found.iter().map(Process::identity).collect();
         Ok(found)
     }
 
@@ -75,7 +90,7 @@ impl Descendants {
         for process in &all {
             kill(process.id, signal).ok();
         }
-        Ok(all.iter().find(|process| !process.is_zombie).map(|process| process.id))
+        Ok(all.iter().find(|process| !process.is_zombie()).map(|process| process.id))
     }
 
     /// Waits until all have exited.
@@ -102,7 +117,7 @@ impl Descendants {
 }
 
 #[cfg(target_os = "linux")]
-fn table() -> io::Result<Vec<Process>> {
+pub(super) fn table() -> io::Result<Vec<Process>> {
     use std::fs;
 
     if !fs::read_link("/proc/self").is_ok_and(|id| id.to_str() == Some(&Pid::this().to_string())) {
@@ -121,12 +136,12 @@ fn table() -> io::Result<Vec<Process>> {
 fn parse_stat(id: Pid, stat: &str) -> Option<Process> {
     const FIELDS_BETWEEN_PARENT_AND_START: usize = 17;
     let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
-    let (is_zombie, parent) = (fields.next()? == "Z", Pid::from_raw(fields.next()?.parse().ok()?));
-    Some(Process { id, parent, is_zombie, started: fields.nth(FIELDS_BETWEEN_PARENT_AND_START)?.into() })
+    let (state, parent) = (fields.next()?.chars().next()?, Pid::from_raw(fields.next()?.parse().ok()?));
+    Some(Process { id, parent, state, started: fields.nth(FIELDS_BETWEEN_PARENT_AND_START)?.into() })
 }
 
 #[cfg(not(target_os = "linux"))]
-fn table() -> io::Result<Vec<Process>> {
+pub(super) fn table() -> io::Result<Vec<Process>> {
     use std::process::{Command, Stdio};
 
     let columns = ["-A", "-o", "pid=", "-o", "ppid=", "-o", "state=", "-o", "lstart="];
@@ -139,7 +154,7 @@ fn table() -> io::Result<Vec<Process>> {
         let mut fields = line.split_whitespace();
         let mut next_id = || fields.next()?.parse().ok().map(Pid::from_raw);
         let (id, parent) = (next_id().filter(|id| *id != own)?, next_id()?);
-        Some(Process { id, parent, is_zombie: fields.next()?.starts_with('Z'), started: fields.collect() })
+        Some(Process { id, parent, state: fields.next()?.chars().next()?, started: fields.collect() })
     };
     Ok(String::from_utf8_lossy(&output.stdout).lines().filter_map(parse).collect())
 }

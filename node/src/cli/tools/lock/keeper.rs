@@ -1,5 +1,5 @@
 //! The keeper: a process between `paxoskv lock` and its command. It kills the command and its descendants if `paxoskv`
-//! is killed.
+//! is killed, and [stops](super::pause) them while it is stopped.
 //!
 //! The command stays in the process group of `paxoskv`. A group of its own would have to take the terminal from the
 //! rest of a pipeline and from a calling script, and would miss children that start their own, as `timeout` does.
@@ -13,10 +13,14 @@ use std::os::unix::process::ExitStatusExt;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::{Pid, close, setsid};
+use tokio::io::AsyncReadExt;
+use tokio::net::unix::pipe::Receiver;
 use tokio::process::{Child, Command};
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::{Instant, sleep_until};
 
 use super::descendants::Descendants;
+use super::pause::{Paused, SILENCE};
 use super::signals;
 use crate::cli::args::KeepArgs;
 use crate::cli::failure::{Exit, Failure};
@@ -25,7 +29,9 @@ use crate::cli::failure::{Exit, Failure};
 pub(crate) async fn keep(args: KeepArgs) -> Result<Exit, Failure> {
     let (program, arguments) =
         args.command.split_first().ok_or_else(|| Failure::error("no command given"))?;
-    let mut lifeline = inherit(args.lifeline, File::options().read(true)).map_err(cannot_supervise)?;
+    let mut lifeline = inherit(args.lifeline, File::options().read(true))
+        .and_then(Receiver::from_file)
+        .map_err(cannot_supervise)?;
     let mut report = inherit(args.report, File::options().write(true)).map_err(cannot_supervise)?;
     let mut signals = signals::listen().map_err(cannot_supervise)?;
     let mut exits = signal(SignalKind::child()).map_err(cannot_supervise)?;
@@ -35,13 +41,29 @@ pub(crate) async fn keep(args: KeepArgs) -> Result<Exit, Failure> {
     let mut command = command.map_err(|error| Failure::cannot_run(program, &error))?;
     // Signals to the job, such as Ctrl-Z or `kill -9 %1`, must not reach the keeper.
     setsid().map_err(|error| cannot_supervise(error.into()))?;
-    let mut closed = tokio::task::spawn_blocking(move || io::copy(&mut lifeline, &mut io::sink()));
+    let (mut paused, mut heartbeats) = (Paused::default(), [0; 64]);
+    // The keeper must not be dismissed while processes are paused. So it reports the command's exit only when none
+    // are, and pauses none after that unless heartbeats show that `paxoskv` is waiting for them.
+    let mut check_at = Some(Instant::now() + SILENCE);
     loop {
         tokio::select! {
-            _ = &mut closed => return descendants.kill().await.map(|()| Exit::Done).map_err(cannot_supervise),
-            status = command.wait(), if command.id().is_some() => {
+            biased;
+            read = lifeline.read(&mut heartbeats) => {
+                if !read.is_ok_and(|count| count > 0) {
+                    return descendants.kill().await.map(|()| Exit::Done).map_err(cannot_supervise);
+                }
+                // If this fails, the next heartbeat tries again.
+                paused.resume(&mut descendants).ok();
+                check_at = Some(Instant::now() + SILENCE);
+            }
+            () = sleep_until(check_at.unwrap_or_else(Instant::now)), if check_at.is_some() => {
+                let interval = paused.follow_parent(&mut descendants).unwrap_or(SILENCE);
+                check_at = Some(Instant::now() + interval);
+            }
+            status = command.wait(), if command.id().is_some() && paused.is_empty() => {
                 // If this fails, the lifeline has closed too.
                 report.write_all(&status.map_err(cannot_supervise)?.into_raw().to_ne_bytes()).ok();
+                check_at = None;
             }
             received = signals.next() => send(&command, received.number),
             _ = exits.recv() => reap_orphans(&mut descendants, &command),
@@ -63,7 +85,7 @@ fn inherit(descriptor: RawFd, options: &OpenOptions) -> io::Result<File> {
 
 fn reap_orphans(descendants: &mut Descendants, command: &Child) {
     for process in descendants.scan().unwrap_or_default() {
-        if process.is_zombie && process.parent == Pid::this() && Some(process.id) != id_of(command) {
+        if process.is_zombie() && process.parent == Pid::this() && Some(process.id) != id_of(command) {
             waitpid(process.id, Some(WaitPidFlag::WNOHANG)).ok();
         }
     }

@@ -9,6 +9,8 @@ mod descendants;
 mod job;
 #[cfg(unix)]
 mod keeper;
+#[cfg(unix)]
+mod pause;
 mod signals;
 mod ttl;
 
@@ -16,6 +18,7 @@ use std::time::{Duration, SystemTime};
 
 use paxoskv::recipes::LockGuard;
 use paxoskv::{Cluster, Error, Loss, NativeNode, Session, Settings};
+use paxoskv_core::recipes::delegated::Otherwise;
 use tokio::time::Instant;
 
 #[cfg(target_os = "linux")]
@@ -43,6 +46,9 @@ const TICK: Duration = Duration::from_millis(100);
 /// The time limit for releasing the lock, and again for leaving the cluster, which waits up to 2 s for releases.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// How long a quorum has to show that a wait has timed out because of the lock's holder.
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Acquires the lock, runs the command and returns the exit status.
 pub(crate) async fn run(args: LockArgs) -> Result<i32, Failure> {
     let mut signals = signals::listen()
@@ -65,6 +71,13 @@ pub(crate) async fn run(args: LockArgs) -> Result<i32, Failure> {
     }
     // If leaving fails, the seats detect the disconnection.
     tokio::time::timeout(LEAVE_TIMEOUT, node.leave()).await.ok();
+    if signals.is_interrupted(done.as_ref().ok().copied()) {
+        let status = done.unwrap_or_else(|failure| logs::report(&failure));
+        logs::report_warnings();
+        logs::flush();
+        signals::die_of_interrupt();
+        return Ok(status);
+    }
     done
 }
 
@@ -84,9 +97,10 @@ async fn hold(
     }
     let addresses = oneshot::addresses(&args.connection);
     let guard = tokio::select! {
-        guard = acquire(node.cluster(), args, deadline, session) => {
-            guard.map_err(|error| explain(error, args))?.ok_or_else(|| not_free(args))?
-        }
+        guard = acquire(node.cluster(), args, deadline, session) => match guard? {
+            Some(guard) => guard,
+            None => return args.conflict_exit_code.map(i32::from).ok_or_else(|| not_free(args)),
+        },
         error = attempt::unavailable(node.cluster(), &addresses), if tries_once(args) => {
             return Err(error.into());
         }
@@ -111,9 +125,39 @@ fn tries_once(args: &LockArgs) -> bool {
     args.timeout.is_some_and(|timeout| timeout.is_zero())
 }
 
+/// Returns `None` if the lock is known to be held by someone else.
 async fn acquire(
     cluster: &Cluster,
     args: &LockArgs,
+    deadline: Deadline,
+    session: &mut Option<Session>,
+) -> Result<Option<LockGuard>, Failure> {
+    let otherwise = match (args.steal, tries_once(args)) {
+        (true, _) => Otherwise::Steal,
+        (_, true) => Otherwise::GiveUp,
+        _ => Otherwise::Wait,
+    };
+    if otherwise != Otherwise::Wait || args.conflict_exit_code.is_none() {
+        return take(cluster, args, otherwise, deadline, session).await.map_err(|error| explain(error, args));
+    }
+    // A wait also times out if the seats are slow or frozen. A conflict needs a holder before it, and a quorum after.
+    if let Some(guard) = take(cluster, args, Otherwise::GiveUp, deadline, session).await? {
+        return Ok(Some(guard));
+    }
+    match take(cluster, args, otherwise, deadline, session).await {
+        Err(Error::Timeout { .. }) => {
+            // Unlike a key, which can be permanent, a leader is always read from a quorum.
+            cluster.election(&args.name).leader().timeout(QUORUM_TIMEOUT).await?;
+            Ok(None)
+        }
+        taken => Ok(taken?),
+    }
+}
+
+async fn take(
+    cluster: &Cluster,
+    args: &LockArgs,
+    otherwise: Otherwise,
     deadline: Deadline,
     session: &mut Option<Session>,
 ) -> Result<Option<LockGuard>, Error> {
@@ -121,7 +165,7 @@ async fn acquire(
         if let Some(ttl) = args.ttl {
             *session = Some(timed!(cluster.open_session().ttl(ttl), deadline).await?);
         }
-        match request(cluster, args, deadline, session.as_ref()).await {
+        match request(cluster, args, otherwise, deadline, session.as_ref()).await {
             // The session ended during the wait, or leaves no time to run the command.
             Err(Error::LeaseEnded) => {}
             Ok(Some(_)) if session.as_ref().is_some_and(ttl::is_expiring) => {}
@@ -133,6 +177,7 @@ async fn acquire(
 async fn request(
     cluster: &Cluster,
     args: &LockArgs,
+    otherwise: Otherwise,
     deadline: Deadline,
     session: Option<&Session>,
 ) -> Result<Option<LockGuard>, Error> {
@@ -144,10 +189,10 @@ async fn request(
         Some(session) => lock.bound_to(session),
         None => lock.before_leaving(),
     };
-    match (args.steal, tries_once(args)) {
-        (true, _) => lock.steal().await.map(Some),
-        (_, true) => lock.try_now().await,
-        _ => lock.await.map(Some),
+    match otherwise {
+        Otherwise::Steal => lock.steal().await.map(Some),
+        Otherwise::GiveUp => lock.try_now().await,
+        Otherwise::Wait => lock.await.map(Some),
     }
 }
 
@@ -181,7 +226,14 @@ async fn supervise(
             signal = signals.next() => command.forward(signal),
             ended = command.wait() => return Ok(ended),
             time = ttl::expiring(guard.session()) => return Err((Loss::Suspended, time)),
-            () = tokio::time::sleep_until(last_tick.monotonic + tick) => last_tick = Tick::now(),
+            () = tokio::time::sleep_until(last_tick.monotonic + tick) => {
+                // Right after a pause, the node may have yet to notice that the lock is lost.
+                #[cfg(unix)]
+                if last_tick.elapsed() < pause::SILENCE {
+                    command.heartbeat();
+                }
+                last_tick = Tick::now();
+            }
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Catches terminating signals, so that the command receives each exactly once.
 
+use futures::FutureExt;
+
 /// A signal received by this process.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Received {
@@ -13,7 +15,14 @@ impl Received {
     pub(super) fn status(self) -> i32 {
         128 + self.number
     }
+
+    fn is_ctrl_c(self) -> bool {
+        self.sent_to_group && self.number == SIGINT
+    }
 }
+
+/// The same on every platform.
+const SIGINT: i32 = 2;
 
 #[cfg(unix)]
 use nix::sys::signal::Signal;
@@ -149,7 +158,7 @@ mod system {
 
 #[cfg(not(unix))]
 mod system {
-    use super::Received;
+    use super::{Received, SIGINT};
 
     pub(in super::super) struct Signals;
 
@@ -163,16 +172,53 @@ mod system {
             if tokio::signal::ctrl_c().await.is_err() {
                 std::future::pending::<()>().await;
             }
-            Received { number: 2, sent_to_group: true }
+            Received { number: SIGINT, sent_to_group: true }
         }
     }
 }
 
-pub(super) use system::Signals;
 #[cfg(target_os = "linux")]
 pub(super) use system::unblock;
 
 /// Installs the handlers. From then on, these signals no longer terminate the process.
 pub(super) fn listen() -> std::io::Result<Signals> {
-    Signals::listen()
+    Ok(Signals { source: system::Signals::listen()?, ctrl_c: None })
+}
+
+/// The signals that this process receives.
+pub(super) struct Signals {
+    source: system::Signals,
+    /// A Ctrl-C that [`next`](Self::next) has returned.
+    ctrl_c: Option<Received>,
+}
+
+impl Signals {
+    pub(super) async fn next(&mut self) -> Received {
+        let received = self.source.next().await;
+        if received.is_ctrl_c() {
+            self.ctrl_c = Some(received);
+        }
+        received
+    }
+
+    /// Whether Ctrl-C is the cause of this exit status, or has come too late for the command to handle it.
+    pub(super) fn is_interrupted(&mut self, status: Option<i32>) -> bool {
+        let mut unhandled = std::iter::from_fn(|| self.source.next().now_or_never());
+        unhandled.any(Received::is_ctrl_c)
+            || self.ctrl_c.is_some_and(|signal| status == Some(signal.status()))
+    }
+}
+
+/// Ends this process by SIGINT, where that is possible. After a normal exit, even with status 130, a shell assumes that
+/// Ctrl-C was handled, and continues its script.
+pub(super) fn die_of_interrupt() {
+    #[cfg(target_os = "linux")]
+    unblock().and_then(|()| nix::sys::signal::raise(Signal::SIGINT)).ok();
+    #[cfg(all(unix, not(target_os = "linux")))]
+    {
+        use std::os::unix::process::CommandExt;
+
+        // Without `unsafe`, only `exec` removes a signal handler.
+        let _ = std::process::Command::new("/bin/sh").args(["-c", "kill -INT $$"]).exec();
+    }
 }
