@@ -69,9 +69,17 @@ pub(super) async fn admit(shared: &Shared, op: &Op, due: Deadline) -> Result<Opt
         _ => return Ok(None),
     };
     let size = id.key().len() + value.cbor().len();
-    let Some(host) = shared.admission.get().filter(|_| size > SMALL || !id.is_system()) else {
+    if size <= SMALL && id.is_system() {
         return Ok(None);
-    };
+    }
+    let permit = ask_host(shared, size, due).await?;
+    // A queued put can wait indefinitely, and must not hold up other writes meanwhile.
+    Ok(permit.filter(|_| !matches!(op, Op::Put { turn: Some(_), .. })))
+}
+
+/// Waits until the host, if there is one, has space for `size` bytes.
+pub(super) async fn ask_host(shared: &Shared, size: usize, due: Deadline) -> Result<Option<Permit>, Error> {
+    let Some(host) = shared.admission.get() else { return Ok(None) };
     let (verdict, decided) = oneshot::channel();
     host.unbounded_send(PendingWrite { size, verdict }).map_err(|_| Error::Closed)?;
     let permit = match select(decided, pin!(shared.time_out(due))).await {
@@ -79,6 +87,5 @@ pub(super) async fn admit(shared: &Shared, op: &Op, due: Deadline) -> Result<Opt
         // An earlier attempt of the same call may have been proposed.
         Either::Right((error, _)) => return Err(error.with_effect(Effect::Unknown)),
     };
-    // A queued put can wait indefinitely, and must not hold up other writes meanwhile.
-    Ok((!matches!(op, Op::Put { turn: Some(_), .. })).then_some(permit))
+    Ok(Some(permit))
 }

@@ -128,6 +128,8 @@ super::group::group! { $ leases:
     restart_ttl_timers: RestartTtlTimers,
     /// A holder counts its TTL from when it sent the renewal, not from the reply.
     ttl_from_sending: TtlFromSending,
+    /// A renewal that loses relies on a rival's only if that was chosen after it began.
+    adopt_later_renewals_only: AdoptLaterRenewalsOnly,
     /// A renewal that finds its session gone fails for good.
     gone_sessions_stay_gone: GoneSessionsStayGone,
     /// A node renews a TTL session for as long as it holds or waits for anything with it.

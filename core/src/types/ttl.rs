@@ -48,7 +48,11 @@ impl SessionInfo {
 
     /// The state of a session that cannot be renewed, and whose lease is about to end.
     pub(crate) fn closed() -> Value {
-        Value::from_wire(&Stored { ttl_ms: 0, label: None })
+        Self::state(Duration::ZERO, None)
+    }
+
+    pub(crate) fn state(ttl: Duration, label: Option<Value>) -> Value {
+        Value::from_wire(&Stored { ttl_ms: u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX), label })
     }
 }
 
@@ -72,6 +76,11 @@ impl SessionId {
         (u128::from_be_bytes(self.incarnation.node.0) | u128::from(self.n as u32)).to_be_bytes()
     }
 
+    /// The request ID of a key with a sliding expiry, and of the state of this session if it was opened for that key.
+    pub(crate) fn key_request(self) -> RequestId {
+        RequestId(self.nonce())
+    }
+
     /// The latch of the claim for which this TTL session was opened, if any. It has the same name as the session.
     pub(crate) fn opener_latch(self) -> Option<Lease> {
         (self.has_ttl() && self.n & Self::FOR_CLAIM != 0).then(|| Lease::Latch { nonce: self.nonce() })
@@ -89,9 +98,7 @@ impl SessionId {
 
     /// Returns the entry that opens this TTL session when it is put in its [key](Self::state_key).
     pub fn state_entry(self, ttl: Duration, label: Option<Value>, request: RequestId) -> Entry {
-        let ttl_ms = u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX);
-        Entry { value: Value::from_wire(&Stored { ttl_ms, label }), leases: vec![self.lease()], request }
-            .into_mutable()
+        Entry { value: SessionInfo::state(ttl, label), leases: vec![self.lease()], request }.into_mutable()
     }
 
     /// The TTL session whose state a key holds.
@@ -113,6 +120,11 @@ impl KeyId {
 }
 
 impl Entry {
+    /// Whether this state of a session is that of a key with a sliding expiry.
+    pub(crate) fn is_state_of_key_session(&self) -> bool {
+        self.leases.first().and_then(Lease::session).map(SessionId::key_request) == Some(self.request)
+    }
+
     /// Whether the entry's stamp, or lack of one, is valid for this key.
     pub(crate) fn has_valid_stamp(&self, id: &KeyId) -> bool {
         let Some(stamp) = self.stamp() else { return !id.is_in(SESSIONS) };

@@ -35,6 +35,9 @@ mod shared_watches;
 mod shares;
 mod sleep;
 mod sliding;
+mod sliding_quota;
+#[cfg(not(target_family = "wasm"))]
+mod sliding_rivals;
 mod survey;
 mod swaps;
 mod timeouts;

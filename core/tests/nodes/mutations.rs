@@ -21,6 +21,13 @@ fn ttl_from_sending() {
 }
 
 #[test]
+fn adopt_later_renewals_only() {
+    assert!(
+        Rules::without(Rule::AdoptLaterRenewalsOnly).fail(ttl::a_holder_does_not_rely_on_an_earlier_renewal)
+    );
+}
+
+#[test]
 fn gone_sessions_stay_gone() {
     assert!(Rules::without(Rule::GoneSessionsStayGone).fail(ttl::a_renewal_does_not_revive_an_ended_session));
 }

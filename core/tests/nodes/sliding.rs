@@ -4,7 +4,7 @@ use std::future::IntoFuture;
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use paxoskv_core::{BucketKind, Cluster, Error};
+use paxoskv_core::{BucketKind, Cluster, Error, SwapId};
 
 use paxoskv_support::virtual_time::{World, test};
 
@@ -48,6 +48,73 @@ fn a_refused_set_renews_nothing() {
     world.pass(TTL / 2 + SECOND);
     for (key, _) in sets {
         assert_eq!(world.run(node.get(key)), Ok(None), "{key}");
+    }
+}
+
+/// Asserts that the key expires after about `time`.
+fn assert_lasts(world: &mut World, node: &Cluster, time: Duration) {
+    world.pass(time - SECOND);
+    assert!(world.run(node.get("k")).unwrap().is_some());
+    world.pass(2 * SECOND);
+    assert_eq!(world.run(node.get("k")), Ok(None));
+}
+
+#[test]
+fn a_changed_ttl_applies_at_every_node() {
+    let (mut world, nodes) = start();
+    world.network.intercept(|_, to, _| u32::from(to == "seat 3") * 10 * DELAY);
+    for (step, ttl) in [2 * TTL, TTL / 2].into_iter().cycle().take(6).enumerate() {
+        let first = world.run(nodes[0].set("k", &0).ttl(TTL)).unwrap();
+        world.pass(SECOND);
+        let changed = world.run(nodes[3].set("k", &1).change_ttl(ttl)).unwrap();
+        assert_eq!(changed.generation(), first.generation());
+        match step % 3 {
+            0 => assert_eq!(world.run(nodes[2].expiry(first.found())).unwrap().ttl, Some(ttl)),
+            1 => assert!(world.run(nodes[2].set("k", &2).ttl(ttl)).is_ok()),
+            _ => assert!(world.run(nodes[2].set("k", &2).ttl(TTL)).is_err()),
+        }
+        assert_lasts(&mut world, &nodes[1], ttl);
+    }
+}
+
+#[test]
+fn concurrent_updates_count_and_renew() {
+    let (mut world, nodes) = start();
+    let increment =
+        |node: &Cluster| node.update("k", |n: Option<u32>| n.unwrap_or(0) + 1).ttl(TTL).into_future();
+    for _ in 0..3 {
+        world.pass(TTL - SECOND);
+        world.run(try_join_all(nodes.iter().cycle().take(12).map(increment))).unwrap();
+    }
+    assert_eq!(world.run(nodes[0].get("k")).unwrap().unwrap().value(), Ok(36));
+    assert_lasts(&mut world, &nodes[0], TTL);
+}
+
+#[test]
+fn lost_and_failed_writes_renew_nothing() {
+    let (mut world, [node, _others @ ..]) = start();
+    let first = world.run(node.put("k", &1).mutable().ttl(TTL)).unwrap().version();
+    world.pass(TTL / 2);
+    assert!(world.run(node.swap("k", first, &2).ttl(TTL)).unwrap().unwrap().won());
+    world.pass(TTL / 2);
+    assert!(!world.run(node.swap("k", first, &3).change_ttl(2 * TTL)).unwrap().unwrap().won());
+    assert!(!world.run(node.put("k", &3).mutable().ttl(TTL)).unwrap().won());
+    assert!(world.run(node.update("k", |_| String::new()).ttl(TTL)).is_err());
+    assert_lasts(&mut world, &node, TTL / 2);
+}
+
+#[test]
+fn a_late_retry_of_a_swap_only_extends_the_ttl() {
+    let (mut world, [node, _others @ ..]) = start();
+    for (lane, ttl) in [(1, 2 * TTL), (2, TTL / 2)] {
+        let (version, id) =
+            (world.run(node.set("k", &1).ttl(TTL)).unwrap().version(), SwapId::first([lane; 16]));
+        // Stands for a first try that stopped after its write.
+        world.run(node.swap("k", version, &2).id(id)).unwrap();
+        world.run(node.set("k", &3).ttl(TTL)).unwrap();
+        world.pass(TTL / 2);
+        assert!(world.run(node.swap("k", version, &2).change_ttl(ttl).retry_of(id)).unwrap().unwrap().won());
+        assert_lasts(&mut world, &node, ttl.max(TTL));
     }
 }
 

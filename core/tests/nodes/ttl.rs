@@ -68,6 +68,18 @@ pub(crate) fn the_holder_counts_the_ttl_from_when_it_sent_the_renewal() {
 }
 
 #[test]
+pub(crate) fn a_holder_does_not_rely_on_an_earlier_renewal() {
+    let mut world = World::new();
+    let nodes = nodes(&mut world);
+    let session = world.run(nodes[3].open_session().ttl(TTL)).unwrap();
+    world.run(nodes[0].renew_session(session.id())).unwrap();
+    world.pass(TTL / 2);
+    let (time_left, id) = (session.time_left().unwrap(), session.detach());
+    world.pass(time_left);
+    assert!(world.run(nodes[0].session_info(id)).unwrap().is_some());
+}
+
+#[test]
 fn a_holder_without_a_quorum_is_notified_at_the_ttl() {
     let mut world = World::new();
     let nodes = nodes(&mut world);

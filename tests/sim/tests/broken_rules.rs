@@ -155,6 +155,7 @@ const BY_STEPS: &[&str] = &[
     "retire_when_frozen",
     "compactions_retire",
     "ttl_from_sending",
+    "adopt_later_renewals_only",
     "gone_sessions_stay_gone",
     "renew_while_waiting",
     "check_before_grant",

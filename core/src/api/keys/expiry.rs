@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::sliding::own_session;
 use crate::api::call::Call;
 use crate::api::session::renewal;
 use crate::api::{Cluster, Found, SessionCall};
@@ -21,9 +22,9 @@ pub struct Expiry {
 impl Cluster {
     /// Looks up an entry's [deadline](crate::Put::expires_in), and its own [TTL](crate::Put::ttl) or its session's.
     ///
-    /// A TTL never changes, so this needs a quorum only if the seat does not know the session.
+    /// A key's TTL can change, so it is read from a quorum. Without one, this returns the last that the seat knows.
     pub fn expiry(&self, found: &Found) -> SessionCall<Expiry> {
-        let leases = found.leases().to_vec();
+        let (leases, own) = (found.leases().to_vec(), own_session(found));
         SessionCall::new(self, move |call| async move {
             let deadlines = leases.iter().filter_map(|lease| match lease {
                 Lease::Deadline { unix_ms, .. } => Some(Duration::from_millis(*unix_ms)),
@@ -32,7 +33,7 @@ impl Cluster {
             let mut expiry = Expiry { deadline: deadlines.min(), ttl: None };
             for lease in &leases {
                 if let Some(session) = lease.session().filter(|session| session.has_ttl()) {
-                    let ttl = Box::pin(ttl_of(&call, session)).await?;
+                    let ttl = Box::pin(ttl_of(&call, session, own == Some(session))).await?;
                     expiry.ttl = Some(expiry.ttl.map_or(ttl, |other| other.min(ttl)));
                 }
             }
@@ -41,8 +42,11 @@ impl Cluster {
     }
 }
 
-async fn ttl_of(call: &Call, session: SessionId) -> Result<Duration, Error> {
-    let state = match call.state(Op::Peek { id: session.state_key() }).await?.found {
+async fn ttl_of(call: &Call, session: SessionId, is_own: bool) -> Result<Duration, Error> {
+    let known = call.state(Op::Peek { id: session.state_key() }).await?.found;
+    let can_change = |state: &Found| is_own || state.entry().is_state_of_key_session();
+    let state = match known.filter(|state| !can_change(state) || call.cluster.shared.published.lacks_quorum())
+    {
         None => renewal::read(call, session).await?,
         known => known.filter(|state| state.cbor() != SessionInfo::closed().cbor()),
     };

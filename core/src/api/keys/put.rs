@@ -8,7 +8,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures::future::{Either, select};
 
-use super::sliding::SlidingSet;
+use super::sliding::Sliding;
+use super::sliding::write::SlidingWrite;
 use super::write::{overwrite, put, set_from};
 use crate::api::argument::IntoKey;
 use crate::api::call::{
@@ -18,7 +19,7 @@ use crate::api::found::Chosen;
 use crate::api::session::Session;
 use crate::api::session::renewal;
 use crate::settings::millis;
-use crate::types::{Bucket, Entry, Error, KeyId, Lease, RequestId, SessionId, TTLS, Value, each_once};
+use crate::types::{Bucket, Entry, Error, KeyId, Lease, RequestId, SessionId, Value, each_once};
 use crate::wire::{Op, Turn};
 
 /// A put and its options. Created by [`Cluster::put`](crate::Cluster::put) and [`Cluster::set`](crate::Cluster::set).
@@ -52,8 +53,7 @@ pub struct Put {
     parents: Vec<Target>,
     /// The time to live, measured from when the seats' time is read.
     lasts: Option<Duration>,
-    /// The sliding expiry of a set.
-    ttl: Option<Duration>,
+    sliding: Option<Sliding>,
     turn: Option<Turn>,
     mode: Mode,
 }
@@ -79,7 +79,7 @@ impl Put {
             unchecked: Vec::new(),
             parents: Vec::new(),
             lasts: None,
-            ttl: None,
+            sliding: None,
             turn: None,
             mode: Mode::WriteOnce,
         }
@@ -174,32 +174,33 @@ impl Put {
     /// Gives the key of a [`set`](crate::Cluster::set) a sliding expiry, from 1 second to 24 hours.
     ///
     /// Unless it is erased, the key lasts at least `ttl` from when the call started. Each set with the same TTL, at
-    /// any node, restarts that time without vacating the key. Other writes change only the value. Backups omit the key.
+    /// any node, restarts that time without vacating the key. Writes without a TTL change only the value. Backups omit
+    /// the key. A [mutable](Self::mutable) put creates such a key too, but leaves an existing one alone.
     ///
-    /// It is an [`Error::InvalidArgument`] to use this with a put or another lease, or if the key exists and was not
-    /// created with this TTL.
+    /// It is an [`Error::InvalidArgument`] to use this with a write-once put or another lease, or to set a key that has
+    /// another TTL or none.
     pub fn ttl(mut self, ttl: Duration) -> Self {
-        self.ttl = Some(ttl);
+        self.sliding = Some(Sliding::fixed(ttl));
+        self
+    }
+
+    /// Like [`ttl`](Self::ttl), but replaces another TTL that the key has. The key keeps its generation.
+    ///
+    /// A shorter TTL also cuts the time that earlier writes were granted. If concurrent calls name different TTLs, the
+    /// key can end up with the value of one and the TTL of another.
+    pub fn change_ttl(mut self, ttl: Duration) -> Self {
+        self.sliding = Some(Sliding::changing(ttl));
         self
     }
 
     fn check_ttl(&self) -> Result<(), Error> {
-        let Some(ttl) = self.ttl else { return Ok(()) };
-        if !TTLS.contains(&ttl) {
-            return Err(Error::invalid("a key's ttl must be from 1 second to 24 hours"));
-        }
-        if !self.is_plain_set() || !self.leases.is_empty() {
-            return Err(Error::invalid("ttl needs set, without another session, parent or expiry"));
-        }
-        Ok(())
+        let Some(sliding) = self.sliding else { return Ok(()) };
+        sliding
+            .check(self.mode != Mode::WriteOnce && !self.has_parent_or_deadline() && self.leases.is_empty())
     }
 
-    /// Whether this is a set without a parent or a deadline.
-    fn is_plain_set(&self) -> bool {
-        self.mode == Mode::Overwriting
-            && self.parents.is_empty()
-            && self.lasts.is_none()
-            && self.deadlines.is_empty()
+    fn has_parent_or_deadline(&self) -> bool {
+        !self.parents.is_empty() || self.lasts.is_some() || !self.deadlines.is_empty()
     }
 
     /// Queues at one seat until the current entry ends, instead of returning it. A permanent entry is still returned.
@@ -237,7 +238,7 @@ impl Put {
 
     async fn run(mut self) -> Result<Chosen, Error> {
         self.check_ttl()?;
-        let is_plain_set = self.is_plain_set();
+        let is_plain_set = self.mode == Mode::Overwriting && !self.has_parent_or_deadline();
         let call = self.caller.begin();
         let bucket = self.target.bucket.clone()?;
         let id = call.key_id(self.target)?;
@@ -247,9 +248,11 @@ impl Put {
             Box::pin(call.cluster.shared.opened.check(&call, session)).await?;
         }
         self.leases.extend(call.leases_of_bucket(&bucket).await?);
-        if let Some(ttl) = self.ttl {
-            let set = SlidingSet { call: &call, id: &id, value: &value, ttl, bucket_leases: &self.leases };
-            return Box::pin(set.run()).await;
+        if let Some(sliding) = self.sliding {
+            let mut write = SlidingWrite::new(&call, &id, sliding, &self.leases);
+            let result = Box::pin(write.put(&value, is_plain_set)).await;
+            write.finish().await;
+            return result;
         }
         if is_plain_set
             && let Some(last) = call.busy_entry(&id)

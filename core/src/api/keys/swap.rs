@@ -7,7 +7,9 @@ use std::time::{Duration, SystemTime};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::api::call::{BoxFuture, Caller, Target, Try, bucket_method, check_size, timeout_method};
+use super::sliding::write::SlidingWrite;
+use super::sliding::{self, Sliding};
+use crate::api::call::{BoxFuture, Caller, Limit, Target, Try, bucket_method, check_size, timeout_method};
 use crate::api::{Chosen, Cluster, Found, IntoKey, IntoValue, Put, Session};
 use crate::types::{Bucket, Error, KeyVersion, SessionId, Value};
 use crate::wire::Op;
@@ -58,6 +60,7 @@ impl Cluster {
             version,
             value: value.into_value(),
             identified: None,
+            sliding: None,
         }
     }
 
@@ -93,6 +96,7 @@ impl Cluster {
             target: Target::new(key.into_key()),
             change: Box::new(change),
             leases: Vec::new(),
+            sliding: None,
         }
     }
 }
@@ -105,17 +109,38 @@ pub struct Swap {
     pub(in crate::api) version: KeyVersion,
     pub(in crate::api) value: Result<Value, Error>,
     pub(in crate::api) identified: Option<Try<Self, Option<Chosen>>>,
+    pub(super) sliding: Option<Sliding>,
 }
 
 impl Swap {
     timeout_method!(caller);
     bucket_method!(target.bucket);
+
+    /// Restarts the key's [sliding expiry](Put::ttl) if the swap wins.
+    ///
+    /// A swap that loses to a concurrent write may restart it too, but not one whose version was already outdated.
+    pub fn ttl(self, ttl: Duration) -> Self {
+        Self { sliding: Some(Sliding::fixed(ttl)), ..self }
+    }
+
+    /// Like [`ttl`](Self::ttl), and [replaces](Put::change_ttl) another TTL if the swap wins.
+    pub fn change_ttl(self, ttl: Duration) -> Self {
+        Self { sliding: Some(Sliding::changing(ttl)), ..self }
+    }
 }
 
 impl IntoFuture for Swap {
     type Output = Result<Option<Chosen>, Error>;
     type IntoFuture = BoxFuture<Option<Chosen>>;
     fn into_future(mut self) -> Self::IntoFuture {
+        if let Some(sliding) = self.sliding.take() {
+            return Box::pin(async move {
+                let call = self.caller.clone().begin();
+                self.caller.limit = Limit::Until(call.due);
+                let (id, value) = (call.key_id(self.target.clone())?, self.value.clone()?);
+                sliding::swap::run(call, id, self.version, value, sliding, self.into_future()).await
+            });
+        }
         if let Some(attempt) = self.identified.take() {
             return (attempt.run)(self, attempt);
         }
@@ -139,6 +164,7 @@ pub struct Update<'a> {
     change: Change<'a>,
     /// Applied to each put, because every put needs leases that are named after its own request.
     leases: Vec<Box<dyn Fn(Put) -> Put + Send>>,
+    sliding: Option<Sliding>,
 }
 
 impl Update<'_> {
@@ -177,6 +203,16 @@ impl Update<'_> {
         self.with_lease(move |put| put.expires_in(time))
     }
 
+    /// Creates the key with a [sliding expiry](Put::ttl), or restarts its time, as a set does.
+    pub fn ttl(self, ttl: Duration) -> Self {
+        Self { sliding: Some(Sliding::fixed(ttl)), ..self }
+    }
+
+    /// See [`Put::change_ttl`].
+    pub fn change_ttl(self, ttl: Duration) -> Self {
+        Self { sliding: Some(Sliding::changing(ttl)), ..self }
+    }
+
     fn with_lease(mut self, lease: impl Fn(Put) -> Put + Send + 'static) -> Self {
         self.leases.push(Box::new(lease));
         self
@@ -190,6 +226,14 @@ impl Update<'_> {
             (self.change)(old)
                 .and_then(|value| check_size("value", value.cbor().len(), limit).map(|()| value))
         };
+        if let Some(sliding) = self.sliding {
+            sliding.check(self.leases.is_empty())?;
+            let bucket_leases = call.leases_of_bucket(&self.target.bucket?).await?;
+            let mut write = SlidingWrite::new(&call, &id, sliding, &bucket_leases);
+            let result = Box::pin(write.update(&mut change)).await;
+            write.finish().await;
+            return result;
+        }
         // `None` if the key has to be read.
         let mut guess = call.busy_entry(&id);
         // Set once the call continues alone.

@@ -30,12 +30,14 @@ pub(in crate::api) enum Purpose {
     Any,
     /// One lock, leadership or name.
     Claim,
+    /// One key with a sliding expiry.
+    Key,
 }
 
 /// The latest successful renewal of a TTL session, or its opening.
 pub(in crate::api) struct Renewal {
     pub(in crate::api) id: SessionId,
-    state: Found,
+    pub(in crate::api) state: Found,
     /// When it was sent. Seats count the TTL from a later time, but possibly from before the reply arrived.
     sent: Moment,
 }
@@ -54,7 +56,8 @@ impl Renewal {
         loop {
             let id = SessionId::of_nonce(call.new_nonce().await?, purpose == Purpose::Claim);
             let sent = call.cluster.shared.published.moment();
-            let entry = id.state_entry(ttl, label.clone(), call.cluster.new_request());
+            let request = if purpose == Purpose::Key { id.key_request() } else { call.cluster.new_request() };
+            let entry = id.state_entry(ttl, label.clone(), request);
             match call.run(Op::Put { id: id.state_key(), entry, within: None, turn: None }).await {
                 Ok(Outcome::Value { entry, generation, won: true }) => {
                     let opened =
@@ -77,6 +80,9 @@ impl Renewal {
     }
 
     /// Swaps the session's state for the same value. `known` is an earlier state, which saves a read.
+    ///
+    /// A swap that loses reads the state, so any later revision is chosen after that swap was sent. If the second swap
+    /// loses too, its rival's renewal therefore serves as well, and no client starves.
     pub(in crate::api) async fn renew(
         call: &Call,
         id: SessionId,
@@ -86,6 +92,8 @@ impl Renewal {
             Some(state) => state,
             None => read_for_swap(call, id, true).await?.ok_or(Error::LeaseEnded)?,
         };
+        // A moment at which `state` had not been replaced.
+        let mut current_at = None;
         loop {
             let sent = call.cluster.shared.published.moment();
             let chosen = call.swap(id.state_key(), state.version(), state.entry().value.clone()).await?;
@@ -95,8 +103,12 @@ impl Renewal {
                 return Ok(Self { id, state, sent });
             }
             let chosen = chosen.ok_or(Error::LeaseEnded)?;
+            let is_replaced = chosen.version() > state.version();
             state = unless_closed(call, id, Some(chosen.found().clone())).await?.ok_or(Error::LeaseEnded)?;
-            if chosen.won() {
+            if chosen.won() || !rules.adopt_later_renewals_only() {
+                return Ok(Self { id, state, sent });
+            }
+            if let Some(sent) = current_at.replace(sent).filter(|_| is_replaced) {
                 return Ok(Self { id, state, sent });
             }
         }
@@ -111,7 +123,7 @@ impl Renewal {
         self.sent.after(self.ttl() - self.ttl() / 1_000)
     }
 
-    fn next_at(&self) -> Moment {
+    pub(in crate::api) fn next_at(&self) -> Moment {
         self.sent.after(self.ttl() / 3)
     }
 
@@ -172,7 +184,7 @@ pub(in crate::api) async fn read_for_swap(
     read(call, id).await
 }
 
-/// The TTL and label of a session, which never change. It may have ended without this seat's knowledge.
+/// The TTL and label of a session. It may have ended without this seat's knowledge. Only a key's own TTL can change.
 pub(crate) async fn recent_info(call: &Call, id: SessionId) -> Result<Option<SessionInfo>, Error> {
     Ok(read_for_swap(call, id, id.has_ttl()).await?.map(|state| SessionInfo::of(state.entry())))
 }

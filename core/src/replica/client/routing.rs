@@ -185,6 +185,8 @@ pub(super) fn is_hedgeable(cx: &Context, op: &Op, since: Duration) -> bool {
     match op {
         op if value_length(op) > FRAME => is_recent(),
         Op::Put { turn: Some(_), .. } => is_recent() || !cx.rules.waiters_keep_their_place(),
+        // A write with a TTL waits for it.
+        Op::Report { report: Report::Usage } => true,
         Op::Attached { .. } | Op::Names { .. } | Op::Combine {} | Op::List { .. } | Op::Range { .. } => true,
         Op::Report { report } => matches!(report, Report::Claims { .. }),
         op => matches!(

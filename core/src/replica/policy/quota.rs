@@ -35,6 +35,7 @@ pub(crate) fn judge(size: &Size, id: &KeyId, before: u32, entry: &Entry) -> Verd
     let (after, eighth) = (row_size(id, Some(entry)), size.quota / 8);
     // Lease ends, rosters and renewals always pass, and locks work in a store that keys have filled.
     let is_exempt = match is_recipe(id) {
+        true if id.is_in(SESSIONS) && entry.is_state_of_key_session() => entry.revision() > 0,
         true => {
             id.is_in(SESSIONS) && entry.revision() > 0
                 || after <= SMALL && size.recipes_like(id, entry) < size.allowance()

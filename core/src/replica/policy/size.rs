@@ -49,6 +49,11 @@ impl Size {
         }
     }
 
+    /// The session of a key with a sliding expiry counts as part of that key, and takes nothing from the recipes.
+    pub(crate) fn replace_key_session(&mut self, before: u32, after: u32) {
+        self.total = self.total + u64::from(after) - u64::from(before);
+    }
+
     /// Call this once for each entry that is learned or loaded. The marker of a shareable lock never goes away.
     pub(crate) fn record_learned(&mut self, id: &KeyId, entry: &Entry) {
         if entry.is_permanent() && id.is_claim() && id.is_forgettable() {

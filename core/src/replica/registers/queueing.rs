@@ -65,8 +65,13 @@ impl Request for Pending {
                 Wish::Put { request: entry.request, turn: *turn }
             }
             Goal::End(entry) => Wish::Put { request: entry.request, turn: None },
-            // The renewal of a session must not wait.
-            _ if key.id.is_system() || key.learned.is_some_and(|entry| entry.stamp().is_none()) => Wish::Read,
+            // Renewals start no queue, because one that loses takes no place. They wait only for a change of the TTL.
+            Goal::Swap(swap)
+                if key.id.is_system() && swap.kind == SwapKind::Plain && swap.expected != key.version =>
+            {
+                Wish::Read
+            }
+            _ if key.learned.is_some_and(|entry| entry.stamp().is_none()) => Wish::Read,
             Goal::Keepalive(id) => Wish::Swap {
                 id: *id,
                 kind: SwapKind::Keepalive,

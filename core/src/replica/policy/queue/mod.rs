@@ -57,7 +57,7 @@ pub(crate) enum Wish {
     Read,
     /// To fill the vacant key. With a `turn`, it waits while the key has an entry.
     Put { request: RequestId, turn: Option<Turn> },
-    /// To replace a version of a user's key.
+    /// To replace a version of a user's key, or of a session's state.
     Swap { id: SwapId, kind: SwapKind, expected: KeyVersion, standing: Standing },
 }
 

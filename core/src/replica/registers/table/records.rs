@@ -124,6 +124,8 @@ pub(crate) struct Records {
     /// Keys whose state may have changed since watchers were last notified.
     pub(super) changed: Vec<Slot>,
     pub(crate) size: Size,
+    /// Of the sessions' records that have a size, those that count as part of a key.
+    pub(super) key_sessions: Marks,
     /// The views of the backups in progress.
     pub(crate) cuts: Vec<Cut>,
 }
@@ -144,6 +146,7 @@ impl Records {
             levels: 1,
             changed: Vec::new(),
             size: Size::EMPTY,
+            key_sessions: Marks::default(),
             cuts: Vec::new(),
         }
     }
@@ -262,10 +265,13 @@ impl Records {
             true => !self.changed.iter().rev().any(|other| *other == slot), // Watchers are notified first.
             false => record.change == 0 && record.held.is_vacant_at(self.floor_of(&record.id)),
         };
-        if is_implicit && let Some(record) = self.slots.remove(slot) {
+        if !is_implicit {
+            return;
+        }
+        self.uncount(slot);
+        if let Some(record) = self.slots.remove(slot) {
             self.index.remove(self.index.hash(record.id.bytes()), slot);
             self.order.remove(&record.id, slot);
-            self.size.replace(&record.id, record.size, 0);
             self.changes.remove(record.change, slot);
             if self.survivors.contains(slot) {
                 self.survivors.set(slot, false);
