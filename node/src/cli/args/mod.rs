@@ -205,7 +205,7 @@ mod tests {
             let is_exception = |long| match command.get_name() {
                 "ticket" => ["read-only", "metrics", "prefix", "bucket", "for"].contains(&long),
                 "bench" | "erase" => long == "prefix",
-                "set" => long == "ttl",
+                "set" | "update" => long == "ttl",
                 _ => false,
             };
             for option in command.get_arguments() {

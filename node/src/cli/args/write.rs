@@ -49,6 +49,9 @@ pub(crate) struct SetArgs {
     #[arg(long, env = "PAXOSKV_SET_TTL", value_name = "TIME", value_parser = time,
           conflicts_with_all = ["until", "bound_to", "bound_to_session", "ephemeral"])]
     pub(crate) ttl: Option<Duration>,
+    /// Let --ttl replace another TTL that the key has
+    #[arg(long, env = "PAXOSKV_CHANGE_TTL", action = ArgAction::SetTrue, requires = "ttl")]
+    pub(crate) change_ttl: bool,
     #[command(flatten)]
     pub(crate) form: FormArgs,
     #[command(flatten)]
@@ -96,6 +99,13 @@ pub(crate) struct UpdateArgs {
     /// Old value to use if the key is vacant, which then creates it
     #[arg(long, env = "PAXOSKV_DEFAULT", value_name = "VALUE", allow_negative_numbers = true)]
     pub(crate) default: Option<String>,
+    /// Expire the key unless it is written again with the same --ttl within this time; from 1s to 24h
+    #[arg(long, env = "PAXOSKV_UPDATE_TTL", value_name = "TIME", value_parser = time,
+          conflicts_with_all = ["until", "bound_to", "bound_to_session", "ephemeral"])]
+    pub(crate) ttl: Option<Duration>,
+    /// Let --ttl replace another TTL that the key has
+    #[arg(long, env = "PAXOSKV_CHANGE_TTL", action = ArgAction::SetTrue, requires = "ttl")]
+    pub(crate) change_ttl: bool,
     #[command(flatten)]
     pub(crate) form: FormArgs,
     #[command(flatten)]

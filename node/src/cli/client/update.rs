@@ -33,11 +33,18 @@ pub(super) async fn run(cluster: &Cluster, args: &UpdateArgs, deadline: Deadline
             (Some(found), _) if found.revision().is_none() => Err(Error::WriteOnce),
             (Some(found), _) => {
                 let new = apply(args, found.cbor(), deadline).await?;
-                timed!(cluster.swap(key.clone(), found.version(), new), deadline).bucket(bucket).await
+                let mut swap = cluster.swap(key.clone(), found.version(), new).bucket(bucket);
+                if let Some(ttl) = args.ttl {
+                    swap = if args.change_ttl { swap.change_ttl(ttl) } else { swap.ttl(ttl) };
+                }
+                timed!(swap, deadline).await
             }
             (None, Some(default)) => {
                 let new = apply(args, default, deadline).await?;
-                let put = cluster.put(key.clone(), new).bucket(bucket).mutable();
+                let mut put = cluster.put(key.clone(), new).bucket(bucket).mutable();
+                if let Some(ttl) = args.ttl {
+                    put = put.ttl(ttl);
+                }
                 with_leases(cluster, put, &args.key, &args.leases, deadline).await?.await.map(Some)
             }
             (None, None) => {

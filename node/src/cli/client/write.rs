@@ -37,7 +37,7 @@ pub(super) async fn set(
 ) -> Result<(), Failure> {
     let mut set = cluster.set(key(&args.key)?, value).bucket(&args.write.bucket);
     if let Some(ttl) = args.ttl {
-        set = set.ttl(ttl);
+        set = if args.change_ttl { set.change_ttl(ttl) } else { set.ttl(ttl) };
     }
     let set = with_leases(cluster, set, &args.key, &args.leases, deadline).await?;
     let chosen = set.await.map_err(|error| write_failure(error, &args.key))?;

@@ -10,6 +10,7 @@ use serde::Deserialize;
 
 use super::listing::{Options, stale_member};
 use super::swap::Conditional;
+use super::ttl::KeyTtl;
 use crate::http::access::{Need, Rights};
 use crate::http::headers::condition::{Attempt, Condition, tagged};
 use crate::http::headers::expiry;
@@ -28,6 +29,7 @@ pub(super) struct PutQuery {
     bucket: String,
     until: Option<Time>,
     ttl: Option<Time>,
+    change_ttl: Flag,
     erasable: Option<Flag>,
     mutable: Option<Flag>,
     set: Flag,
@@ -80,21 +82,21 @@ pub(super) async fn put(
     let condition = Condition::of(&head.method, &head.headers, None)?;
     let attempt = Attempt::of(&head.headers, &condition)?;
     let (is_swap, overwrites) = (condition.needs_value(), query.set.0 && !condition.needs_absence());
-    if query.ttl.is_some() && condition.is_given() {
-        return Err(Problem::invalid("ttl cannot be combined with If-Match or If-None-Match: use a session"));
-    }
+    let ttl = KeyTtl::new(query.ttl, query.change_ttl)?;
     query.warn_of_unused(is_swap);
     if is_swap || overwrites && condition.is_given() {
         query.check_swap(is_swap)?;
+        // This only validates the TTL, so that a later `InvalidArgument` means a conflict with the entry.
+        drop(ttl.put(cluster.set(key.clone(), value.clone())).check_leases().await?);
         let deadline = Deadline::after(query.timeout);
         let write = Conditional { served: &served, bucket, key, name: &name, condition, attempt, deadline };
         return match is_swap {
-            true => Box::pin(write.swap(value, &head.headers)).await,
-            false => Box::pin(write.set(value, &head.headers)).await,
+            true => Box::pin(write.swap(value, ttl, &head.headers)).await,
+            false => Box::pin(write.set(value, ttl, &head.headers)).await,
         };
     }
     let put = if overwrites { cluster.set(key, value) } else { cluster.put(key, value) };
-    let mut put = put.bucket(bucket).timeout(within(query.timeout));
+    let mut put = ttl.put(put).bucket(bucket).timeout(within(query.timeout));
     if query.mutable == Some(Flag(true)) || query.set.0 && !overwrites {
         put = put.mutable();
     }
@@ -110,9 +112,6 @@ pub(super) async fn put(
                 format_args!("the seats' clocks differ by {} s, so the key may expire late", skew.as_secs()),
             );
         }
-    }
-    if let Some(Time(ttl)) = query.ttl {
-        put = put.ttl(ttl);
     }
     if let Some(session) = query.session {
         put = put.bound_to_peer(session.parse::<SessionId>()?);

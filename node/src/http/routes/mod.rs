@@ -14,6 +14,7 @@ mod sessions;
 mod status;
 mod swap;
 pub(super) mod trouble;
+mod ttl;
 mod watch;
 
 use axum::Router;

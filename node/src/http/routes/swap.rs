@@ -4,6 +4,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::{Error, Found, Key, KeyVersion, Value};
 
+use super::ttl::KeyTtl;
 use crate::http::headers::condition::{Attempt, Condition};
 use crate::http::problem::Problem;
 use crate::http::{Deadline, Shared, body};
@@ -23,7 +24,12 @@ pub(super) struct Conditional<'a> {
 
 impl Conditional<'_> {
     /// Replaces the value. After a loss it tries again if the condition also accepts the winner's version.
-    pub(super) async fn swap(&self, value: Value, request: &HeaderMap) -> Result<Response, Problem> {
+    pub(super) async fn swap(
+        &self,
+        value: Value,
+        ttl: KeyTtl,
+        request: &HeaderMap,
+    ) -> Result<Response, Problem> {
         let expected = match self.condition.only().filter(|_| self.condition.never.is_none()) {
             Some(version) => version,
             None => match self.current().await? {
@@ -32,21 +38,26 @@ impl Conditional<'_> {
                 found => return Ok(self.lost(&found, request).await),
             },
         };
-        self.swap_from(expected, &value, request).await?.ok_or_else(|| self.absent())
+        self.swap_from(expected, &value, ttl, request).await?.ok_or_else(|| self.absent())
     }
 
     /// Creates a mutable key, or replaces any version that `If-None-Match` does not name.
-    pub(super) async fn set(&self, value: Value, request: &HeaderMap) -> Result<Response, Problem> {
+    pub(super) async fn set(
+        &self,
+        value: Value,
+        ttl: KeyTtl,
+        request: &HeaderMap,
+    ) -> Result<Response, Problem> {
         loop {
             let put = self.served.cluster.put(self.key.clone(), value.clone()).bucket(self.bucket).mutable();
-            let chosen = put.timeout(self.deadline.left()).await.map_err(Problem::of_change)?;
+            let chosen = ttl.put(put).timeout(self.deadline.left()).await.map_err(Problem::of_change)?;
             if chosen.won() {
                 return Ok(body::written(&self.served.texts, chosen.found(), true, request).await);
             }
             if !self.condition.accepts(chosen.version()) {
                 return Ok(self.lost(chosen.found(), request).await);
             }
-            if let Some(response) = self.swap_from(chosen.version(), &value, request).await? {
+            if let Some(response) = self.swap_from(chosen.version(), &value, ttl, request).await? {
                 return Ok(response);
             }
         }
@@ -57,6 +68,7 @@ impl Conditional<'_> {
         &self,
         mut expected: KeyVersion,
         value: &Value,
+        ttl: KeyTtl,
         request: &HeaderMap,
     ) -> Result<Option<Response>, Problem> {
         loop {
@@ -67,7 +79,11 @@ impl Conditional<'_> {
                 Attempt::First(id) => swap.id(id),
                 Attempt::Retry(id) => swap.retry(id),
             };
-            let chosen = swap.timeout(self.deadline.left()).await.map_err(Problem::of_swap)?;
+            let chosen = ttl
+                .swap(swap)
+                .timeout(self.deadline.left())
+                .await
+                .map_err(|error| ttl.problem_of_swap(error))?;
             let Some(chosen) = chosen else { return Ok(None) };
             if chosen.won() {
                 return Ok(Some(body::written(&self.served.texts, chosen.found(), true, request).await));

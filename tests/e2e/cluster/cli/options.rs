@@ -107,7 +107,7 @@ fn every_command_names_every_setting_that_it_ignores() {
     let key = |variable: &str| variable["PAXOSKV_".len()..].to_lowercase().replace('_', "-");
     let has_key = |key: &String| {
         !key.starts_with("pass-")
-            && !["seat", "keys-prefix", "set-ttl", "erase-prefix"].contains(&key.as_str())
+            && !["seat", "keys-prefix", "set-ttl", "update-ttl", "erase-prefix"].contains(&key.as_str())
     };
     // The shell of `demo` reads further variables, and is tested below.
     for (command, own) in commands.iter().filter(|(command, _)| command != "demo") {

@@ -30,6 +30,26 @@ fn together<T: Send>(count: usize, client: impl Fn(usize) -> T + Sync) -> Vec<T>
 }
 
 #[test]
+fn conditional_writes_take_a_ttl() {
+    let cluster = Cluster::up(&[]);
+    let [one, two] = &[1, 2].map(|seat| cluster.address(seat));
+    for won in [true, false] {
+        assert_eq!(plain(one, "PUT /v1/kv/k?mutable&ttl=1h", "a").is(200).json()["won"], won);
+    }
+    for (query, tag, status, ttl) in [
+        ("ttl=1ms", r#""0.0""#, 400, "3600000"),
+        ("change_ttl", r#""0.0""#, 400, "3600000"),
+        ("ttl=2h", r#""0.0""#, 409, "3600000"),
+        ("ttl=1h", r#""0.0""#, 200, "3600000"),
+        ("ttl=2h&change_ttl", r#""0.0""#, 412, "3600000"),
+        ("ttl=2h&change_ttl", r#""0.1""#, 200, "7200000"),
+    ] {
+        if_match(one, &format!("PUT /v1/kv/k?{query}"), tag, "b").is(status);
+        assert_eq!(plain(two, "GET /v1/kv/k", "").header("paxoskv-ttl-ms"), Some(ttl), "{query}");
+    }
+}
+
+#[test]
 fn swaps_and_erases_report_the_current_version() {
     let mut cluster = Cluster::up(&[]);
     let [one, two] = &[1, 2].map(|seat| cluster.address(seat));

@@ -14,7 +14,7 @@ fn a_node_answers_whatever_its_description_permits_as_it_says() {
     // Most generated writes have every optional parameter, so the other kinds need runs without them. Also, the
     // coverage phase cannot put a dot in a header, so its swap IDs are all malformed.
     let mut description = ask(&cluster.address(1), "GET /openapi.json", &[], b"").json();
-    for names in [&["Paxoskv-Swap-Id", "ttl"][..], &["If-Match", "If-None-Match"]] {
+    for names in [&["Paxoskv-Swap-Id", "ttl", "change_ttl"][..], &["If-Match", "If-None-Match"]] {
         for method in ["put", "delete"] {
             let parameters =
                 description["paths"]["/v1/kv/{key}"][method]["parameters"].as_array_mut().unwrap();

@@ -39,6 +39,15 @@ macro_rules! keyed {
     };
 }
 
+macro_rules! sliding {
+    ($call:ident, $builder:expr) => {
+        match $call.option("changeTtl") {
+            Some(_) => with!($call, $builder, "ttl" => change_ttl(duration)),
+            None => with!($call, $builder, "ttl" => ttl(duration)),
+        }
+    };
+}
+
 fn text(given: &Json) -> Result<&str, Error> {
     Ok(given.as_str().unwrap())
 }
@@ -75,12 +84,11 @@ impl Call<'_> {
 
     fn with_leases(&self, put: Put) -> Result<Put, Error> {
         let moment = |given| duration(given).map(|since| UNIX_EPOCH + since);
-        let put = with!(self, keyed!(self, put),
+        let put = with!(self, keyed!(self, sliding!(self, put)),
             "erasable" => erasable(),
             "mutable" => mutable(),
             "expiresIn" => expires_in(duration),
             "until" => until(moment),
-            "ttl" => ttl(duration),
             "session" => bound_to_peer(session));
         Ok(match self.option("boundToBucket") {
             Some(bucket) => put.bound_to_key_in(text(bucket)?, key(&self.options["boundTo"])?),
@@ -247,7 +255,7 @@ async fn access_key(call: &Call<'_>) -> Result<Json, Error> {
         }
         "update" => {
             let update = keyed!(call, cluster.update(key, |old: Option<u64>| old.unwrap_or(0) + 1));
-            objects::chosen(&with!(call, update, "expiresIn" => expires_in(duration)).await?)
+            objects::chosen(&with!(call, sliding!(call, update), "expiresIn" => expires_in(duration)).await?)
         }
         "get" => {
             let get = with!(call, keyed!(call, cluster.get(key)), "local" => local(), "wait" => wait());
