@@ -13,8 +13,8 @@ use paxoskv_core::paxos::{AcceptorState, QueryId};
 use paxoskv_core::replica::{Input, Output, Replica, Setup};
 use paxoskv_core::storage::{Loaded, Record};
 use paxoskv_core::wire::{
-    Arrival, Change, Claim, Cursor, Decision, EndedLeases, Hello, Listed, Mail, Message, Op, Outcome, Quota,
-    Terms, Undecided, Version, read_frame, write_frame,
+    Arrival, Change, Claim, Conflict, Cursor, Decision, EndedLeases, Hello, Listed, Mail, Message, Op,
+    Outcome, Quota, Run, Terms, Undecided, Version, read_frame, write_frame,
 };
 use paxoskv_core::{
     Ballot, Bucket, CallId, ClusterId, Effect, Entry, Epoch, Error, Generation, Incarnation, Key, KeyId,
@@ -257,7 +257,18 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
         ("copy age", Message::CopyAge { age: 9 }),
         ("isolated", Message::Isolated {}),
         ("receiving", Message::Receiving {}),
-        ("runs", Message::Runs { nonce: 5, linked: vec![paxoskv_core::wire::Run { claim, nonce: 6 }] }),
+        ("runs", Message::Runs { nonce: 5, linked: vec![Run { claim, nonce: 6 }] }),
+        ("challenge", Message::Challenge { successor: Run { claim, nonce: 6 } }),
+        (
+            "copied",
+            Message::Copied {
+                conflict: Conflict {
+                    run: Run { claim, nonce: 6 },
+                    rival: Run { claim, nonce: 7 },
+                    stops_both: true,
+                },
+            },
+        ),
     ]
 }
 

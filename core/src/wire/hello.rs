@@ -65,3 +65,22 @@ pub struct Run {
 }
 
 wire_struct!(Run { claim, nonce });
+
+/// Two processes that are known to run on separate copies of one store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Conflict {
+    /// A process that has to stop.
+    pub run: Run,
+    /// The other process.
+    pub rival: Run,
+    /// Whether `rival` has to stop too, because it may lack votes of `run`.
+    pub stops_both: bool,
+}
+
+wire_struct!(Conflict { run, rival, stops_both });
+
+impl Conflict {
+    pub(crate) fn stops(&self, run: &Run) -> bool {
+        self.run == *run || self.stops_both && self.rival == *run
+    }
+}

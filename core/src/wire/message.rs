@@ -529,4 +529,14 @@ pub enum Message {
         /// The seats that it is linked to, or only a run because of which another has to stop.
         linked: Vec<super::Run>,
     },
+    /// Asks an earlier run of a store whether it can still write to it. Since version 11.
+    Challenge {
+        /// The run that waits to replace it.
+        successor: super::Run,
+    },
+    /// Announces a copied store, or confirms that announcement. Since version 11.
+    Copied {
+        /// The processes that run on the copies.
+        conflict: super::Conflict,
+    },
 }

@@ -21,7 +21,7 @@ pub(crate) use announcement::Announcement;
 pub(crate) use flags::Horizons;
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
-pub use hello::{Claim, Hello, Run};
+pub use hello::{Claim, Conflict, Hello, Run};
 pub use items::{Arrival, Decision, Digest, DigestPage, EndedLeases, Quota, Reported, Terms, Undecided};
 pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};

@@ -77,4 +77,6 @@ wire_enum!(Message, "a message" {
     190 => ShareVote { register, to },
     191 => Voted { register, revision, ballot, flagged },
     210 => Runs { nonce, linked },
+    211 => Challenge { successor },
+    212 => Copied { conflict },
 });

@@ -15,6 +15,9 @@ pub(crate) const HAS_PATHS: u32 = 10;
 /// for one process.
 pub(crate) const HAS_RUNS: u32 = 10;
 
+/// The first protocol version with `Message::Challenge` and `Message::Copied`.
+pub(crate) const HAS_CONFLICTS: u32 = 11;
+
 /// The first protocol version with `Message::CopyAge`.
 #[cfg(feature = "rooms")]
 pub(crate) const HAS_COPY_AGE: u32 = 10;

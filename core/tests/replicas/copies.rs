@@ -6,7 +6,7 @@ use paxoskv_core::wire::Message;
 use crate::rules::needs;
 use paxoskv_support::stepped::{World, key, put};
 
-const COPY: u8 = 4;
+pub(crate) const COPY: u8 = 4;
 
 /// Seats 1 and 2 are linked. Both copies run at the same opening, and have no links.
 fn copied(world: World) -> World {
@@ -17,7 +17,7 @@ fn copied(world: World) -> World {
     world
 }
 
-fn refused(world: &mut World) -> Vec<u8> {
+pub(crate) fn refused(world: &mut World) -> Vec<u8> {
     world.pass(3);
     world.refused.sort_unstable();
     world.refused.clone()
@@ -75,19 +75,125 @@ fn an_old_copy_stops_alone() {
     }
 }
 
+/// A cluster in which every seat has voted, and a copy of the running seat 3 without links.
+pub(crate) fn with_snapshot(world: World) -> World {
+    let mut world = world.begin();
+    world.put_number(3, "before", 1);
+    world.copy_disk(3, COPY);
+    world.start_duplicate(COPY, 3);
+    world
+}
+
 #[test]
-fn a_copy_of_a_running_store_stops_with_its_original() {
-    fn stops_both(world: World, met: u8) -> bool {
-        let mut world = world.begin();
-        world.copy_disk(3, COPY);
-        world.start_duplicate(COPY, 3);
+fn a_snapshot_stops_alone() {
+    fn keeps_original(world: World, met: u8) -> bool {
+        let mut world = with_snapshot(world);
+        // Seat 2 has to ask the original through seat 1.
+        world.unlink(2, 3);
         world.link(COPY, met);
-        world.link_all(&[1, 2, 3]);
-        refused(&mut world) == [3, COPY]
+        let is_undisturbed = refused(&mut world) == [COPY] && world.are_linked(1, 3);
+        world.kill(2);
+        is_undisturbed && world.put_number(3, "key", 3) == Some((3, true))
     }
-    needs!(RefuseCopies, |world| stops_both(world, 1));
-    needs!(RefuseCopies, |world| stops_both(world, 2));
-    needs!(RefuseCopies, |world| stops_both(world, 3));
+    needs!(RefuseCopies, |world| keeps_original(world, 1));
+    needs!(RefuseCopies, |world| keeps_original(world, 2));
+    needs!(RefuseCopies, |world| keeps_original(world, 3));
+}
+
+#[test]
+fn linked_snapshots_of_two_seats_stop_alone() {
+    for (restarts, met) in (0..3).flat_map(|restarts| [1, 2, 3].map(|met| (restarts, met))) {
+        let mut world = with_snapshot(World::default());
+        world.copy_disk(2, 5);
+        world.start_duplicate(5, 2);
+        for seat in [2, 3].repeat(restarts) {
+            world.start(seat);
+            world.link_all(&[1, 2, 3]);
+        }
+        world.put_number(1, "key", 1);
+        world.link(COPY, 5);
+        world.link(COPY, met);
+        world.link_all(&[1, 2, 3, COPY, 5]);
+        assert_eq!(refused(&mut world), [COPY, 5], "{restarts} restarts, met {met}");
+    }
+}
+
+#[test]
+fn a_snapshot_that_has_voted_stops_with_its_original() {
+    for (one, other) in [(3, 1), (3, COPY), (2, 1), (2, COPY)] {
+        let mut world = with_snapshot(World::default());
+        world.unlink(1, 2);
+        world.unlink(1, 3);
+        world.link(COPY, 1);
+        assert_eq!(world.put_number(1, "key", 1), Some((1, true)));
+        world.link(one, other);
+        world.link_all(&[2, 3]);
+        assert_eq!(refused(&mut world), [3, COPY], "{one} met {other}");
+    }
+}
+
+#[test]
+fn an_old_copy_that_stood_in_stops_when_the_original_returns() {
+    let mut world = with_snapshot(World::default());
+    for _ in 0..2 {
+        world.start(3);
+        world.link_all(&[1, 2, 3]);
+    }
+    world.start(3);
+    world.link_all(&[1, 2, COPY]);
+    world.link(3, 1);
+    assert_eq!(refused(&mut world), [3, COPY]);
+}
+
+#[test]
+fn a_displaced_original_repeats_its_notice() {
+    let mut world = with_snapshot(World::default());
+    world.unlink(3, 1);
+    world.unlink(3, 2);
+    world.link_all(&[1, 2, COPY]);
+    world.put_number(1, "key", 1);
+    world.arrives = Some(|from, _, message| from != 3 || matches!(message, Message::Hello { .. }));
+    world.link(3, 1);
+    assert!(refused(&mut world).is_empty());
+    world.unlink(3, 1);
+    world.arrives = Some(|_, to, _| to != COPY);
+    world.link(3, 2);
+    assert_eq!(refused(&mut world), [3]);
+    world.arrives = None;
+    world.link_all(&[1, 2, COPY]);
+    assert_eq!(refused(&mut world), [3, COPY]);
+}
+
+#[test]
+fn the_original_restarts_at_the_opening_of_a_refused_snapshot() {
+    let mut world = with_snapshot(World::default());
+    world.link(COPY, 1);
+    world.start(3);
+    world.link_all(&[1, 2, 3]);
+    assert_eq!(world.put_number(3, "key", 3), Some((3, true)));
+    assert_eq!(refused(&mut world), [COPY]);
+}
+
+#[test]
+fn a_restart_replaces_stale_links_before_they_time_out() {
+    let mut world = World::default();
+    world.settings.peer_timeout *= 10;
+    let mut world = with_snapshot(world);
+    world.nodes.remove(&3);
+    world.link(COPY, 1);
+    assert!(!world.with_quorum.contains(&COPY));
+    world.pass(2);
+    assert!(world.status(COPY).quorum && !world.are_linked(3, 1) && !world.are_linked(3, 2));
+}
+
+#[test]
+fn a_process_with_a_hung_disk_is_taken_over() {
+    let mut world = with_snapshot(World::default());
+    world.hung_disks.push(3);
+    world.link_all(&[1, 2, COPY]);
+    world.pass(5);
+    assert_eq!(world.put_number(COPY, "key", 4), Some((4, true)));
+    assert!(refused(&mut world).is_empty());
 }
 
 #[test]

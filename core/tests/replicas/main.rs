@@ -11,6 +11,7 @@ mod caches;
 mod catch_up;
 mod clocks;
 mod copies;
+mod copy_schedules;
 mod distance;
 mod duplicate_links;
 mod extensions;

@@ -30,8 +30,10 @@ pub(super) fn check(folder: &Path) -> Result<(), StorageError> {
         return Ok(());
     }
     Err(StorageError::Failed(format!(
-        "this data directory was refused because another copy of it was running: stop that copy, `paxoskv replace` \
-         the seat, and start with an empty directory. Only if the other copy has never voted, delete {} instead",
+        "this data directory was refused because another copy of it was running. If the original still runs, leave \
+         this one stopped. If this is the original and the copy has never voted, stop the copy and delete {}. \
+         Otherwise stop both, `paxoskv replace` the seat, and start with an empty directory. Without a quorum, stop \
+         all nodes and run `paxoskv restore --from-stores` on their directories",
         path.display()
     )))
 }

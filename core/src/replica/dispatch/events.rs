@@ -26,7 +26,8 @@ impl Replica {
             }
             Event::ToSelf(Message::Heartbeat { number, .. }) => self.acknowledge_own(number),
             Event::ToSelf(Message::State { epoch, votes, .. }) => self.transfer.persisted(cx, epoch, votes),
-            Event::ToSelf(ref report @ Message::Runs { .. }) => self.stop_as_copy(report),
+            Event::ToSelf(Message::Copied { conflict }) => self.peers.resign(cx, &self.membership, conflict),
+            Event::Copied => self.stop_as_copy(),
             Event::ToSelf(ref mut message) => {
                 if let Some(seat) = cx.me.seat {
                     self.handle_seat(Sender { seat, link: None }, message);

@@ -74,6 +74,17 @@ impl Replica {
             Message::Removed { reason } => self.handle_refusal(link, peer, reason, true),
             Message::Runs { nonce, linked } => {
                 self.peers.handle_runs(&mut self.cx, &mut self.membership, link, nonce, &linked);
+                self.peers.admit_successors(&mut self.cx, &mut self.membership);
+            }
+            Message::Challenge { successor } if peer.is_some() => {
+                self.peers.handle_challenge(&mut self.cx, &self.membership, link, successor);
+            }
+            Message::Copied { mut conflict } => {
+                // A later opening has set a fence here, so the rival may lack its votes.
+                let rival = conflict.rival.claim;
+                conflict.stops_both |= rival.opening < self.registers.fences.of(rival.seat)
+                    && self.membership.holds(self.cx.rules, rival.seat, rival.store);
+                self.peers.handle_conflict(&mut self.cx, &self.membership, link, conflict);
             }
             // Everything else is ignored until the peer's Hello is accepted.
             _ => {

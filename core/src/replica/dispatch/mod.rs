@@ -67,7 +67,10 @@ impl Replica {
             Input::LinkUp { link, dialed, attested, addresses } => {
                 self.peers.link_up(cx, &self.membership, NewLink { link, dialed, attested, addresses });
             }
-            Input::LinkDown { link, gone } => self.peers.link_down(cx, &self.membership, link, gone),
+            Input::LinkDown { link, gone } => {
+                self.peers.link_down(cx, &self.membership, link, gone);
+                self.peers.admit_successors(cx, &mut self.membership);
+            }
             Input::Left { incarnation } => cx.emit(Event::Left(incarnation)),
             Input::Frame { link, bytes } => self.handle_frame(link, &bytes),
             Input::Refused { reason } => self.peers.refused_by(cx, &self.membership, reason, false),

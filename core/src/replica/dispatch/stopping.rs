@@ -1,11 +1,11 @@
 //! Stopping a node, and handling the inputs that arrive afterwards.
 
 use crate::replica::Replica;
-use crate::replica::peers::runs_twice;
+use crate::replica::peers::copy_advice;
 use crate::replica::runtime::{Input, Output};
 use crate::transport::CloseReason;
 use crate::types::Error;
-use crate::wire::{Message, Outcome};
+use crate::wire::Outcome;
 
 impl Replica {
     /// Fails all pending local calls.
@@ -47,11 +47,10 @@ impl Replica {
     }
 
     /// Stops a seat because another process runs on a copy of its store.
-    pub(super) fn stop_as_copy(&mut self, report: &Message) {
+    pub(super) fn stop_as_copy(&mut self) {
         let Some(seat) = self.cx.me.seat else { return };
-        self.peers.send_last_report(&mut self.cx, report);
         self.cx.counters.is_copied = true;
-        self.stop_refused(Error::Refused { why: runs_twice(seat) });
+        self.stop_refused(Error::Refused { why: copy_advice(seat, self.cx.outbox.has_voted()) });
     }
 
     pub(in crate::replica) fn handle_stopped(&mut self, input: Input) {

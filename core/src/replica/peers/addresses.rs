@@ -100,6 +100,11 @@ impl Peers {
         if claim.store == cx.me.store || !may_hold(membership, &claim) {
             return;
         }
+        // An observer cannot tell a copy from a restart.
+        let is_from_observer = self.hello(from).is_some_and(|hello| hello.claim.is_none());
+        if is_from_observer && self.has_predecessor(claim) && self.expects_copies(cx, from) {
+            return;
+        }
         let latest = SeatAddresses { claim, revision, addresses: within_limits(addresses) };
         let known = self.addresses.0.get(&claim.store).map(SeatAddresses::version);
         if known.is_some_and(|known| known > latest.version()) {

@@ -1,17 +1,19 @@
 //! Detection of two processes that run on copies of one store (`docs/internals/protocol.md#copied-stores`).
 //!
 //! Copies can send identical `Hello`s, so each process also has a random nonce. Seats report theirs, and those of the
-//! seats that they are linked to. A report lasts only as long as its link, so nothing here outlives a conflict.
+//! seats that they are linked to. A report lasts only as long as its link. `successors` tells a copy with a higher
+//! opening from a restart, and `conflicts` stops the processes.
 
-use tracing::warn;
+use std::cmp::Ordering;
 
+use super::conflicts::{give_way, log_refusal, runs_twice};
 use super::{Link, Membership, Peers};
 use crate::replica::runtime::Context;
 use crate::sorted::Gather;
 use crate::transport::{CloseReason, LinkId};
-use crate::types::Seat;
+use crate::types::{Opening, Seat, StoreId};
 use crate::wire::versions::HAS_RUNS;
-use crate::wire::{Claim, Hello, Message, Run};
+use crate::wire::{Claim, Conflict, Hello, Message, Run};
 
 /// The most runs in one report. Spares count too, so this exceeds the number of seats.
 const MAX_RUNS: usize = 64;
@@ -19,8 +21,8 @@ const MAX_RUNS: usize = 64;
 /// A peer's latest [`Message::Runs`].
 #[derive(Clone)]
 pub(super) struct Report {
-    own: Run,
-    linked: Vec<Run>,
+    pub(super) own: Run,
+    pub(super) linked: Vec<Run>,
 }
 
 /// Whether `run` must not vote beside `rival`. A restart has the highest opening, and a second link the same nonce, so
@@ -33,17 +35,15 @@ fn exchanges_runs(cx: &Context, hello: &Hello) -> bool {
     cx.me.seat.is_some() && hello.claim.is_some() && hello.newest >= HAS_RUNS && cx.rules.refuse_copies()
 }
 
-/// The reason why a copy is refused. Both sides log it.
-pub(crate) fn runs_twice(seat: Seat) -> String {
-    format!(
-        "{seat} is running twice: its data directory was copied. Each copy may lack votes of the other, so stop \
-         both, run `paxoskv replace {}`, and start one node with an empty data directory",
-        seat.get()
-    )
+impl Link {
+    /// The peer's `Hello`, whether it was accepted or deferred.
+    pub(super) fn any_hello(&self) -> Option<&Hello> {
+        self.hello.as_ref().or(self.deferred.as_ref())
+    }
 }
 
 impl Peers {
-    fn reports(&self) -> impl Iterator<Item = (LinkId, &Report)> {
+    pub(super) fn reports(&self) -> impl Iterator<Item = (LinkId, &Report)> {
         self.greeted().filter_map(|(name, link, _)| Some((name, link.report.as_ref()?)))
     }
 
@@ -68,10 +68,25 @@ impl Peers {
         self.reports().flat_map(|(_, report)| report.linked.iter().chain([&report.own]))
     }
 
+    /// The highest opening of a store that this node or one of its peers is linked to.
+    pub(super) fn known_opening(&self, store: StoreId) -> Option<Opening> {
+        let greeted = self.greeted().filter_map(|(_, _, hello)| hello.claim);
+        let claims = self.known_runs().map(|run| run.claim).chain(greeted);
+        claims.filter(|claim| claim.store == store).map(|claim| claim.opening).max()
+    }
+
+    /// Whether another process is known to run on the same store.
+    fn has_rival(&self, run: &Run) -> bool {
+        self.known_runs().any(|known| known.claim.store == run.claim.store && known != run)
+    }
+
+    pub(super) fn own_run(&self, cx: &Context) -> Option<Run> {
+        Some(Run { claim: cx.me.claim()?, nonce: self.nonce })
+    }
+
     /// The claim of a peer that exchanges reports with this node.
-    fn reporter(&self, cx: &Context, link: LinkId) -> Option<Claim> {
-        let link = self.links.get(&link)?;
-        link.hello.as_ref().or(link.deferred.as_ref()).filter(|hello| exchanges_runs(cx, hello))?.claim
+    pub(super) fn reporter(&self, cx: &Context, link: LinkId) -> Option<Claim> {
+        self.links.get(&link)?.any_hello().filter(|hello| exchanges_runs(cx, hello))?.claim
     }
 
     fn own_report(&self) -> Message {
@@ -88,19 +103,20 @@ impl Peers {
 
     /// Holds back a `Hello` that may be a copy's until the peer's nonce is known. Returns whether it did.
     pub(super) fn defer_greeting(&mut self, cx: &mut Context, link: LinkId, hello: &Hello) -> bool {
-        let Some(claim) = hello.claim.filter(|_| exchanges_runs(cx, hello)) else { return false };
-        let is_running = self
-            .known_runs()
-            .map(|run| run.claim)
-            .chain(self.greeted().filter_map(|(_, _, hello)| hello.claim))
-            .any(|known| known.store == claim.store && known.opening >= claim.opening);
+        let has_resigned = self.resigned.is_some();
+        let Some(claim) = hello.claim.filter(|_| exchanges_runs(cx, hello)) else { return has_resigned };
         let Some(Link { report: None, deferred, .. }) = self.links.get_mut(&link) else { return false };
-        if !is_running && claim.store != cx.me.store {
-            return false;
-        }
         *deferred = Some(hello.clone());
-        cx.outbox.send(&[link], &self.own_report());
-        true
+        if has_resigned || self.must_wait(cx, link, claim) {
+            return true;
+        }
+        let needs_nonce = claim.store == cx.me.store
+            || self.known_opening(claim.store) >= Some(claim.opening)
+            || self.conflicts.iter().any(|known| known.run.claim == claim || known.rival.claim == claim);
+        if needs_nonce {
+            cx.outbox.send(&[link], &self.own_report());
+        }
+        needs_nonce
     }
 
     /// Handles a peer's report: stops this node, refuses the peer, or accepts it and refuses those that it excludes.
@@ -112,36 +128,66 @@ impl Peers {
         nonce: u64,
         linked: &[Run],
     ) {
-        let (Some(claim), Some(own)) = (self.reporter(cx, link), cx.me.claim()) else { return };
-        let (peer, me) = (Run { claim, nonce }, Run { claim: own, nonce: self.nonce });
+        let (Some(claim), Some(me)) = (self.reporter(cx, link), self.own_run(cx)) else { return };
+        let (peer, linked) = (Run { claim, nonce }, &linked[..linked.len().min(MAX_RUNS)]);
         if peer == me {
             return self.close(cx, membership, link, CloseReason::Itself);
         }
-        // Of two equal copies that meet, one may stay only if no seat has accepted the other.
-        let stays = claim == own && linked.is_empty() && !self.seat_links().is_empty();
-        if let Some(rival) = linked.iter().chain((!stays).then_some(&peer)).find(|run| excludes(run, &me)) {
-            return self.give_way(cx, me, *rival);
+        if self.enforce_conflicts(cx, link, peer, linked) {
+            return;
         }
-        let linked = &linked[..linked.len().min(MAX_RUNS)];
-        self.was_accepted |= linked.contains(&me);
-        linked.iter().for_each(|rival| self.close_excluded(cx, membership, *rival));
-        let rival = self.known_runs().chain([&me]).find(|run| excludes(run, &peer)).copied();
-        if let Some(rival) = rival {
-            self.send_rival(cx, link, peer, rival);
-            // The rival may be linked only to other seats.
-            for run in linked.iter().filter(|run| run.claim.store == claim.store && excludes(run, &rival)) {
-                for (witness, _) in self.reports().filter(|(_, report)| report.linked.contains(&rival)) {
-                    self.send_rival(cx, witness, rival, *run);
-                }
+        if self.must_wait(cx, link, claim) {
+            return self.hold_successor(cx, membership, link, peer);
+        }
+        // Copies of several seats may have accepted one another, which must not stop their originals.
+        let is_doubted = self.hello(link).is_none() && self.has_rival(&peer);
+        for rival in linked.iter().filter(|run| !is_doubted || run.claim.store == claim.store) {
+            if excludes(rival, &me) {
+                return give_way(cx, me, *rival, self.was_accepted_by(claim));
             }
-            // A deferred link carries no votes. It stays up, because the peer may have a rival to report too.
+            self.close_excluded(cx, membership, *rival);
+        }
+        if claim.store == me.claim.store {
+            return self.meet_rival(cx, link, me, peer, linked);
+        }
+        let rival = self.known_runs().find(|run| excludes(run, &peer)).copied();
+        if let Some(rival) = rival {
+            // Two peers that refuse each other would otherwise answer each other for ever.
+            if !linked.iter().any(|run| excludes(run, &me)) {
+                self.send_rival(cx, link, peer, rival);
+            }
+            // A peer of version 10 resigns by naming a run that excludes its rival.
+            if linked.iter().any(|run| excludes(run, &rival)) {
+                self.record_conflict(cx, membership, Conflict { run: peer, rival, stops_both: true });
+            }
+            // A deferred link carries no votes. It stays up, because the peer may have a conflict to report.
             if self.hello(link).is_some() {
                 self.close(cx, membership, link, CloseReason::Refused(runs_twice(claim.seat)));
             }
             return;
         }
+        self.accept_report(cx, membership, link, Report { own: peer, linked: linked.to_vec() });
+        if linked.contains(&me) {
+            self.changed |= self.accepted_by.is_empty();
+            match self.accepted_by.iter_mut().find(|run| run.claim.seat == claim.seat) {
+                Some(run) => *run = peer,
+                None => self.accepted_by.push(peer),
+            }
+        }
+    }
+
+    pub(super) fn was_accepted_by(&self, claim: Claim) -> bool {
+        self.accepted_by.iter().any(|run| run.claim == claim)
+    }
+
+    fn accept_report(&mut self, cx: &mut Context, membership: &mut Membership, link: LinkId, report: Report) {
+        if self.awaits_acceptance(cx, link) {
+            // If the peer has kept this node waiting, it has ignored the addresses, which nothing else repeats.
+            self.send_addresses(cx, membership, link);
+            self.changed = true;
+        }
         let Some(from) = self.links.get_mut(&link) else { return };
-        let is_first = from.report.replace(Report { own: peer, linked: linked.to_vec() }).is_none();
+        let is_first = from.report.replace(report).is_none();
         if let Some(hello) = from.deferred.take().filter(|_| from.hello.is_none()) {
             self.greet(cx, membership, link, hello);
         }
@@ -150,38 +196,42 @@ impl Peers {
         }
     }
 
-    /// Sends this node its last report, and so stops it after the next batch. If its store was not copied but taken
-    /// over, as happens between tabs, that batch fails first.
-    fn give_way(&self, cx: &mut Context, me: Run, rival: Run) {
-        // A copy of a running store passes for a restart, but lacks the votes cast since. So it has to stop as well.
-        let is_displaced = self.was_accepted && rival.claim != me.claim;
-        let linked = is_displaced.then_some(Run { nonce: me.nonce, ..rival }).into_iter().collect();
-        cx.outbox.waiting_to_self().push(Message::Runs { nonce: me.nonce, linked });
+    /// Handles the report of another process on this store. What two processes without votes cannot settle is left to
+    /// the seats.
+    fn meet_rival(&self, cx: &mut Context, link: LinkId, me: Run, peer: Run, linked: &[Run]) {
+        let (has_voted, is_vetted) = (cx.outbox.has_voted(), self.vets(cx, link));
+        let has_served = has_voted || !self.accepted_by.is_empty();
+        match peer.claim.opening.cmp(&me.claim.opening) {
+            Ordering::Less if has_voted || !is_vetted => self.send_rival(cx, link, peer, me),
+            Ordering::Less => {}
+            // Of two equal copies, one may stay only if no seat has accepted the other.
+            Ordering::Equal if has_served && linked.iter().all(|run| self.has_rival(run)) => {
+                self.send_rival(cx, link, peer, me);
+            }
+            Ordering::Greater if has_served && is_vetted => {
+                if has_voted || linked.is_empty() {
+                    self.refute(cx, link, me, peer);
+                }
+            }
+            Ordering::Equal => give_way(cx, me, peer, false),
+            Ordering::Greater => give_way(cx, me, peer, has_served),
+        }
     }
 
-    /// Sends the report of [`give_way`](Self::give_way) to the seats, including those whose `Hello` is deferred.
-    pub(crate) fn send_last_report(&self, cx: &mut Context, report: &Message) {
-        let links: Vec<LinkId> =
-            self.links().into_iter().filter(|link| self.reporter(cx, *link).is_some()).gather();
-        cx.outbox.send(&links, report);
-    }
-
-    /// Closes the links to the peers that another seat's peer excludes. That seat does the same, so if the two have
-    /// accepted equal copies, neither stays.
+    /// Closes the links to the peers that another seat's peer excludes. If the two have accepted equal copies,
+    /// neither stays.
     fn close_excluded(&mut self, cx: &mut Context, membership: &Membership, rival: Run) {
         loop {
             let excluded = self.reports().find(|(_, report)| excludes(&rival, &report.own));
             let Some((link, &Report { own: peer, .. })) = excluded else { return };
-            let reason = match peer.claim == rival.claim {
-                true => {
-                    self.send_rival(cx, link, peer, rival);
-                    CloseReason::Refused(runs_twice(peer.claim.seat))
-                }
-                // If that process still runs, it dials again.
-                false if cx.rules.close_restarted() => CloseReason::restarted(),
-                false => return,
-            };
-            self.close(cx, membership, link, reason);
+            if peer.claim == rival.claim {
+                return self.record_conflict(cx, membership, Conflict { run: peer, rival, stops_both: true });
+            }
+            if !cx.rules.close_restarted() {
+                return;
+            }
+            // If that process still runs, it dials again.
+            self.close(cx, membership, link, CloseReason::restarted());
         }
     }
 
@@ -189,7 +239,7 @@ impl Peers {
     fn send_rival(&self, cx: &mut Context, link: LinkId, peer: Run, rival: Run) {
         // An earlier opening may just be a process that has ended since.
         if peer.claim == rival.claim {
-            warn!(reason = runs_twice(peer.claim.seat), "refused a peer");
+            log_refusal(peer);
         }
         cx.outbox.send(&[link], &Message::Runs { nonce: self.nonce, linked: vec![rival] });
     }

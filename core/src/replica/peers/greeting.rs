@@ -210,7 +210,7 @@ impl Peers {
             Some(Link { hello: Some(_), .. }) => return self.greet_again(cx, membership, link, &hello),
             Some(_) => {}
         }
-        if hello.node == cx.me.node && self.defer_greeting(cx, link, &hello) {
+        if (hello.node == cx.me.node || self.resigned.is_some()) && self.defer_greeting(cx, link, &hello) {
             return;
         }
         if hello.node == cx.me.node && hello.boot == cx.me.boot {

@@ -4,6 +4,7 @@
 //! count as those of a *seat* only while the roster assigns that seat to its store (`electorate`).
 
 mod addresses;
+mod conflicts;
 mod copies;
 mod electorate;
 mod greeting;
@@ -11,6 +12,7 @@ mod membership;
 mod paths;
 mod silence;
 mod spares;
+mod successors;
 mod voting;
 
 use std::time::Duration;
@@ -22,13 +24,13 @@ use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Incarnation, KeyId, Seat};
-use crate::wire::{Claim, Hello, Message, OLDEST_PROTOCOL, PROTOCOL};
+use crate::wire::{Claim, Conflict, Hello, Message, OLDEST_PROTOCOL, PROTOCOL, Run};
 pub(crate) use membership::{Membership, Overlap};
 
 use addresses::Addresses;
 pub(crate) use addresses::SeatAddresses;
+pub(crate) use conflicts::copy_advice;
 use copies::Report;
-pub(crate) use copies::runs_twice;
 pub(crate) use electorate::Electorate;
 pub(crate) use paths::Paths;
 use silence::{Growth, shortest_timeout};
@@ -38,8 +40,14 @@ use voting::Voting;
 pub(crate) struct Peers {
     /// Distinguishes this process from one that runs on a copy of its store.
     nonce: u64,
-    /// Whether a seat has ever reported this process as its peer.
-    was_accepted: bool,
+    /// For each seat, the latest process that has reported this one as its peer.
+    accepted_by: Vec<Run>,
+    /// The latest conflicts between copies of other stores.
+    conflicts: Vec<Conflict>,
+    /// The conflict over which this process has resigned. It then accepts no peer, and stops once one confirms it.
+    resigned: Option<Conflict>,
+    /// Whether this seat is in a room, where each reload of a page can leave stale links behind.
+    pub(crate) is_in_room: bool,
     links: Map<LinkId, Link>,
     electorate: Electorate,
     addresses: Addresses,
@@ -69,6 +77,8 @@ struct Link {
     hello: Option<Hello>,
     /// A `Hello` that waits for the peer's `report`.
     deferred: Option<Hello>,
+    /// The peer's run, while it waits for an earlier run of its store to go.
+    successor: Option<Run>,
     report: Option<Report>,
     up_since: Duration,
     growth: Growth,
@@ -185,6 +195,7 @@ impl Peers {
             attested,
             hello: None,
             deferred: None,
+            successor: None,
             report: None,
             up_since: cx.now,
             growth: self.growth,
@@ -461,6 +472,7 @@ impl Peers {
             }
         }
         self.refresh_voting(cx);
+        self.repeat_resignation(cx);
         self.send_runs(cx, &pinged);
         let number = millis(cx.now);
         cx.outbox.send(&pinged, &Message::Ping { number, learned: durably_learned });

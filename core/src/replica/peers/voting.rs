@@ -94,7 +94,9 @@ impl Peers {
         let others =
             if cx.me.seat.is_some() { electorate.voter_links() } else { electorate.claimant_links() };
         // No `Hello` is sent until the boot is durable, so no peer has yet reported that it cannot vote.
-        let votes = |link: &&LinkId| cx.outbox.is_open() && !self.voting.abstaining.contains_key(link);
+        let votes = |link: &&LinkId| {
+            cx.outbox.is_open() && !self.abstains(**link) && !self.awaits_acceptance(cx, **link)
+        };
         let others = others.iter().filter(votes).count();
         others + usize::from(self.voting.votes && membership.is_member(&cx.me)) >= electorate.quorum()
     }

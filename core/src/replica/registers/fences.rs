@@ -45,7 +45,7 @@ impl Fences {
     }
 
     /// The first opening of a seat whose round-0 ballots are accepted.
-    pub(super) fn of(&self, seat: Seat) -> Opening {
+    pub(crate) fn of(&self, seat: Seat) -> Opening {
         self.from.get(&seat).copied().unwrap_or_default()
     }
 

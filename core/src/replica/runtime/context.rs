@@ -69,6 +69,8 @@ pub(crate) enum Event {
     /// The cluster does not accept this node: every reachable seat has refused it, its store was removed, or a newer
     /// release takes over.
     Refused(Error),
+    /// This seat has to stop, because another process runs on a copy of its store.
+    Copied,
     /// A session of this node has ended.
     SessionEnded(u64),
     /// A session of this node was opened.

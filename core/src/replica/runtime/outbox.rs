@@ -53,6 +53,8 @@ pub(crate) struct Outbox {
     rules: Rules,
     /// Whether this boot is durable. Always true for an observer, which does not count its boots.
     open: bool,
+    /// Whether this process has made a promise, proposal or vote that a copy of its store would not know of.
+    has_voted: bool,
     /// Outputs that are ready for the driver.
     outputs: VecDeque<Output>,
     /// Messages that wait only for the end of the cycle.
@@ -87,6 +89,7 @@ impl Outbox {
             max_waiting: rules.max_waiting(MAX_WAITING.max(max_frame.saturating_mul(8))),
             rules,
             open,
+            has_voted: false,
             outputs: VecDeque::new(),
             free: Frames::default(),
             answers: Vec::new(),
@@ -104,6 +107,14 @@ impl Outbox {
         if links.is_empty() {
             return;
         }
+        self.has_voted |= matches!(
+            message,
+            Message::Promise { .. }
+                | Message::Accept { .. }
+                | Message::Accepted { .. }
+                | Message::Paused { .. }
+                | Message::State { .. }
+        );
         self.scratch.clear();
         message.write(&mut self.scratch);
         let frames = if self.needs_durability(message) { &mut self.awaiting_batch } else { &mut self.free };
@@ -168,6 +179,8 @@ impl Outbox {
             Message::Voted { .. } => self.rules.shared_votes_are_durable(),
             Message::State { .. } => self.rules.persist_before_answer() && self.rules.seal_before_state(),
             Message::ReadReply { .. } => self.rules.persist_before_answer() && self.rules.durable_reads(),
+            // Only a batch shows that the store was copied, and not taken over.
+            Message::Copied { conflict } => !conflict.stops_both,
             // The founder's own vote is its only record of what it has proposed.
             Message::Accept { register, .. } if Bootstrap::decides(&register.id) => {
                 self.rules.one_bootstrap_per_founder()
@@ -179,6 +192,8 @@ impl Outbox {
     /// Holds a message from this seat to itself until the state behind it is durable.
     pub(crate) fn hold(&mut self, message: Message) {
         debug_assert!(self.needs_durability(&message));
+        // A promise to itself has no effect until a proposal follows.
+        self.has_voted |= matches!(message, Message::Accepted { .. });
         self.waiting_to_self.push(message);
     }
 
@@ -228,6 +243,10 @@ impl Outbox {
     /// Whether this boot is durable, so that messages may be sent.
     pub(crate) fn is_open(&self) -> bool {
         self.open
+    }
+
+    pub(crate) fn has_voted(&self) -> bool {
+        self.has_voted
     }
 
     pub(crate) fn is_persisting(&self) -> bool {
@@ -334,6 +353,8 @@ fn depends_on_store(message: &Message) -> bool {
         | Message::Refuse { .. }
         | Message::Removed { .. }
         | Message::Runs { .. }
+        | Message::Challenge { .. }
+        | Message::Copied { .. }
         | Message::Waiting { .. }
         | Message::RelayedWaiting { .. }
         | Message::Copying {}

@@ -11,6 +11,7 @@ also_over_libp2p!(
     a_second_process_for_a_taken_seat,
     an_equal_copy_of_a_seats_folder,
     an_older_copy_of_a_seats_folder,
+    a_snapshot_of_a_running_seat,
     another_name_or_size,
     a_wrong_secret_or_none,
     an_unauthenticated_peer_that_is_turned_away_does_not_stop_a_lone_node,
@@ -65,16 +66,57 @@ fn a_second_process_for_a_taken_seat() {
     cluster.unharmed();
 }
 
+fn copy_folder(cluster: &Cluster, seat: u8) -> PathBuf {
+    let copy = cluster.folder().join("copy");
+    std::fs::create_dir(&copy).expect("a folder");
+    for file in std::fs::read_dir(cluster.data(seat)).expect("a folder") {
+        let file = file.expect("a file");
+        std::fs::copy(file.path(), copy.join(file.file_name())).expect("a copy");
+    }
+    copy
+}
+
+#[test]
+fn a_snapshot_of_a_running_seat() {
+    let cluster = Cluster::up(&[]);
+    cluster.unharmed();
+    let copy = copy_folder(&cluster, 2);
+    let copied =
+        cluster.arguments(2).with("--data", copy.display()).elsewhere().with("--join", all(&cluster));
+    reports(&copied.start().end(), "This process has not voted");
+    cluster.unharmed();
+}
+
+#[test]
+fn copies_that_both_voted_are_restored_without_a_quorum() {
+    let mut cluster = Cluster::up(&[]);
+    cluster.kill(3);
+    let copy = copy_folder(&cluster, 2);
+    cluster.run(1, &["put", "original", "1"]).done();
+    cluster.node(2).signal(Signal::SIGSTOP);
+    let copied =
+        cluster.arguments(2).with("--data", copy.display()).elsewhere().with("--join", all(&cluster));
+    let copied = copied.start();
+    copied.seats(true, 2);
+    cluster.run(1, &["put", "copy", "2"]).done();
+    cluster.node(2).signal(Signal::SIGCONT);
+    for ended in [copied.end(), cluster.node(2).end(), cluster.arguments(2).start().end()] {
+        reports(&ended, "`paxoskv restore --from-stores`");
+    }
+    cluster.kill(1);
+    let [one, two, copy, new] = [cluster.data(1), cluster.data(2), copy, cluster.folder().join("new")]
+        .map(|path| path.display().to_string());
+    run(&["restore", "--from-stores", &one, &two, &copy, "--data", &new]).done();
+    cluster.start_by(&cluster.arguments(1).with("--data", new)).seats(true, 1);
+    assert_eq!(cluster.run(1, &["get", "original"]).done().line(), "1");
+    assert_eq!(cluster.run(1, &["get", "copy"]).done().line(), "2");
+}
+
 /// Starts a copy of seat 2's directory after the original has been opened this many more times.
 fn copy_is_refused(openings: usize) {
     let mut cluster = Cluster::up(&[]);
     cluster.kill(2);
-    let copy = cluster.folder().join("copy");
-    std::fs::create_dir(&copy).expect("a folder");
-    for file in std::fs::read_dir(cluster.data(2)).expect("a folder") {
-        let file = file.expect("a file");
-        std::fs::copy(file.path(), copy.join(file.file_name())).expect("a copy");
-    }
+    let copy = copy_folder(&cluster, 2);
     cluster.start_all();
     for _ in 1..openings {
         cluster.kill(2);

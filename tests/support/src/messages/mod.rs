@@ -11,8 +11,8 @@ mod swaps;
 use paxoskv_core::paxos::{AcceptorState, QueryId};
 use paxoskv_core::storage::Capacity;
 use paxoskv_core::wire::{
-    Change, Claim, Cursor, Decision, EndedLeases, Hello, Limits, Listed, Mail, Message, Op, Outcome,
-    PROTOCOL, Quota, Report, Run, Terms, Turn, Undecided, Version, write_frame,
+    Change, Claim, Conflict, Cursor, Decision, EndedLeases, Hello, Limits, Listed, Mail, Message, Op,
+    Outcome, PROTOCOL, Quota, Report, Run, Terms, Turn, Undecided, Version, write_frame,
 };
 use paxoskv_core::{
     Ballot, Bucket, ClusterId, Effect, Entry, Epoch, Error, Generation, Incarnation, Key, KeyId, Lease,
@@ -60,6 +60,10 @@ pub fn greeting(cluster: &str, node: NodeId, claim: Option<Claim>) -> Vec<u8> {
     write_frame(&[Message::Hello { hello }])
 }
 
+fn run() -> impl Strategy<Value = Run> {
+    (claim(), number()).prop_map(|(claim, nonce)| Run { claim, nonce })
+}
+
 /// What nodes say about themselves.
 fn links() -> impl Strategy<Value = Message> {
     prop_oneof![
@@ -72,8 +76,11 @@ fn links() -> impl Strategy<Value = Message> {
         Just(Message::Isolated {}),
         number().prop_map(|age| Message::CopyAge { age }),
         Just(Message::Receiving {}),
-        (number(), vec((claim(), number()).prop_map(|(claim, nonce)| Run { claim, nonce }), 0..4))
-            .prop_map(|(nonce, linked)| Message::Runs { nonce, linked }),
+        (number(), vec(run(), 0..4)).prop_map(|(nonce, linked)| Message::Runs { nonce, linked }),
+        run().prop_map(|successor| Message::Challenge { successor }),
+        (run(), run(), any::<bool>()).prop_map(|(run, rival, stops_both)| Message::Copied {
+            conflict: Conflict { run, rival, stops_both }
+        }),
         any::<bool>().prop_map(|votes| Message::Voting { votes }),
         (number(), number()).prop_map(|(number, learned)| Message::Ping { number, learned }),
         number().prop_map(|number| Message::Pong { number }),

@@ -80,7 +80,8 @@ impl World {
         };
         for (at, end) in [(one, other), (other, one)] {
             let link = LinkId(u64::from(end));
-            let up = Input::LinkUp { link, dialed: at == one, attested: false, addresses: Vec::new() };
+            // Attested, or the seat would wait for the reports of its previous run to end, and those are lost.
+            let up = Input::LinkUp { link, dialed: at == one, attested: true, addresses: Vec::new() };
             let done = self.host(at).handle(up);
             note(self, &mut greetings, at, done);
         }

@@ -67,6 +67,8 @@ impl Class {
             | M::Isolated {}
             | M::Receiving {}
             | M::Runs { .. }
+            | M::Challenge { .. }
+            | M::Copied { .. }
             | M::Voting { .. }
             | M::Part { .. } => Self::Link,
             M::Prepare { .. } | M::PrepareRevision { .. } | M::Read { .. } => Self::Query,
