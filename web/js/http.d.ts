@@ -1,5 +1,7 @@
-import type { Disposes, EraseReport, ListOptions, MaybeStale, SlidingOptions } from "./types/cluster.js";
+import type { Disposes, EraseReport, Expiry, ListOptions, MaybeStale, SlidingOptions } from "./types/cluster.js";
 import type { Resets } from "./types/reset.js";
+
+export type { Expiry };
 
 /** A key: most are strings. */
 export type Key = unknown;
@@ -226,6 +228,8 @@ export interface Client extends Disposes {
   erase(key: Key, options?: EraseOptions): Promise<boolean>;
   /** Erases the string keys with a non-empty prefix, one by one. A report of over 4 MiB is `truncated`. */
   erasePrefix(prefix: string, options?: KeyOptions): Promise<EraseReport & { truncated?: true }>;
+  /** A key's deadline and TTL, or `undefined` if it is vacant. */
+  expiry(key: Key, options?: KeyOptions): Promise<Expiry | undefined>;
   /** The text keys that begin with `prefix`, or all keys. Text sorts by length first. */
   keys<T = unknown>(
     prefix?: string,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use paxoskv_core::codec::{Head, Writer};
 use paxoskv_core::{
-    BucketKind, Chosen, Error, Found, Generation, Key, Listed, Loss, PrefixEvent, SeatState, SeatStatus,
+    BucketKind, Chosen, Error, Expiry, Found, Generation, Key, Listed, Loss, PrefixEvent, SeatState, SeatStatus,
     SessionId, State, Status, Usage, Value,
 };
 use wasm_bindgen::JsValue;
@@ -127,6 +127,14 @@ impl Plain for Error {
     fn write(&self, w: &mut Writer) {
         let is_removed = matches!(self, Self::Removed { .. });
         object(w, &[("code", &self.code()), ("message", &self.to_string()), ("isRemoved", &is_removed)]);
+    }
+}
+
+/// A limit that the entry lacks is omitted.
+impl Plain for Expiry {
+    fn write(&self, w: &mut Writer) {
+        let all: [(&str, &dyn Plain); 2] = [("deadline", &self.deadline), ("ttl", &self.ttl)];
+        object(w, &all[usize::from(self.deadline.is_none())..2 - usize::from(self.ttl.is_none())]);
     }
 }
 

@@ -279,6 +279,16 @@ impl Node {
         Ok(Call::new(self.cluster.owner(Key::from_cbor(key)?).bucket(bucket).timeout(duration(timeout))))
     }
 
+    /// Resolves to a key's deadline and TTL, or to `undefined` if it is vacant. JavaScript limits the time of both reads.
+    pub fn expiry(&self, bucket: &str, key: &[u8]) -> Result<Call, Thrown> {
+        let cluster = self.cluster.clone();
+        let get = cluster.get(Key::from_cbor(key)?).bucket(bucket).timeout(Duration::MAX).into_future();
+        Ok(Call::new(async move {
+            let Some(found) = get.await? else { return Ok(None) };
+            cluster.expiry(&found).timeout(Duration::MAX).await.map(Some)
+        }))
+    }
+
     /// Streams the keys that start with `prefix`.
     pub fn keys(&self, bucket: &str, prefix: &str, timeout: f64, freshness: Freshness) -> Items {
         listing::items(self.cluster.keys(prefix).bucket(bucket).timeout(duration(timeout)), freshness)

@@ -5,6 +5,7 @@ import { PaxosError } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { warn } from "../common/warn.js";
 import { call } from "./call.js";
+import { readExpiry } from "./key_expiry.js";
 import { erase, erasePrefix, get, put, swap, update } from "./keys.js";
 import { keys } from "./listing.js";
 import { election, lock } from "./locks.js";
@@ -54,6 +55,10 @@ class Client {
 
   async get(key, options) {
     return get(this.#nodes, key, read("get", options, this.#nodes.strict));
+  }
+
+  async expiry(key, options) {
+    return readExpiry(this.#nodes, key, read("expiry", options));
   }
 
   async erase(key, options) {

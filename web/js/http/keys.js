@@ -29,7 +29,7 @@ const MOMENT = 1e12;
  * @param {Nodes} nodes
  * @param {unknown} key
  */
-const pathOf = (nodes, key) => `/v1/kv/${encodeURIComponent(nodes.codec.key(key))}`;
+export const pathOf = (nodes, key) => `/v1/kv/${encodeURIComponent(nodes.codec.key(key))}`;
 
 /** @param {unknown} given */
 function condition(given) {

@@ -119,7 +119,7 @@ export class Nodes {
     this.onLeave((reason) => done.abort(reason), done.signal);
     const timer = after(request.limit ?? Infinity, () => done.abort(this.timeoutError()));
     try {
-      return await this.open(request, done.signal);
+      return await this.open(request, done.signal, request.read);
     } finally {
       clearTimeout(timer);
       done.abort();

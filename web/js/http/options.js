@@ -36,6 +36,7 @@ const OPTIONS = {
   update: `${LEASES} ${KEY}`,
   erase: `ifVersion ${KEY}`,
   erasePrefix: KEY,
+  expiry: KEY,
   keys: `consistent local ${KEY}`,
   watch: "bucket from onQuorum signal",
   watchPrefix: "bucket onQuorum onReset signal",

@@ -16,6 +16,7 @@ import { warn } from "../common/warn.js";
  * @property {() => number} [lifetime] Returns how long the entry is to last from now on, in milliseconds.
  * @property {() => Record<string, string>} [identify] Returns the headers for the next attempt of a conditional write.
  * @property {(response: Response) => Promise<Response>} [unwrap] Reads the actual response from a stream.
+ * @property {(response: Response) => unknown} [read] Makes the result from a success, instead of parsing its body.
  * @property {(text: string) => void} [onWarning] Gets the node's warnings instead of the console.
  */
 

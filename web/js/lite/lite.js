@@ -18,7 +18,7 @@ export { PaxosError };
 
 /** The methods that only the full builds have. */
 const MISSING =
-  "keys watchPrefix erasePrefix owner createBucket dropBucket locks query barrier register whereis monitor " +
+  "keys watchPrefix erasePrefix expiry owner createBucket dropBucket locks query barrier register whereis monitor " +
   "openSession resumeSession renewSession endSession replace resize status statuses";
 
 export async function join(name, options) {

@@ -13,6 +13,7 @@ import { count, read, seatNumber, sessionId, text, version } from "../common/opt
 import { unlessAborted } from "../common/waiting.js";
 import { retryOverloaded, timed } from "./calls.js";
 import { erasePrefix } from "./erase_prefix.js";
+import { readExpiry } from "./expiry.js";
 import { Handle } from "./handle.js";
 import { fromCluster, hold, holdingOf } from "./held.js";
 import { listing, readListOptions } from "./listings.js";
@@ -140,6 +141,10 @@ export class Cluster extends Handle {
 
   async erasePrefix(prefix, options) {
     return erasePrefix(this, text(prefix, "prefix"), read("erasePrefix", options, KEY));
+  }
+
+  async expiry(key, options) {
+    return readExpiry(this.#tab, keyOf(key), read("expiry", options, KEY));
   }
 
   async owner(key, options) {

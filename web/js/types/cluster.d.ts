@@ -94,6 +94,14 @@ export interface SlidingOptions {
   ttl?: Milliseconds | undefined;
 }
 
+/** The time limits of an entry. */
+export interface Expiry {
+  /** Its earliest deadline, in milliseconds since 1970 by the seats' clocks. */
+  deadline?: number;
+  /** How long it or its session lasts after each renewal, which is not the time that remains. */
+  ttl?: Milliseconds;
+}
+
 /** The result of `erasePrefix`, in the order of a listing. */
 export interface EraseReport {
   erased: string[];
@@ -397,6 +405,8 @@ export interface Cluster extends Disposes {
    * `undefined` and the key is created as mutable. It may run several times, and only its last result takes effect.
    */
   update<T>(key: Key, change: (value: T | undefined) => T | PromiseLike<T>, options?: SetOptions): Promise<Revised<T>>;
+  /** A key's deadline and TTL, or `undefined` if it is vacant. */
+  expiry(key: Key, options?: KeyOptions): Promise<Expiry | undefined>;
   /** The `id` of the session that a key is bound to, if any. */
   owner(key: Key, options?: KeyOptions): Promise<string | undefined>;
   /** The text keys that begin with `prefix`, or all keys. Text sorts by length first. */
