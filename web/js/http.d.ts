@@ -212,7 +212,7 @@ export interface Client extends Disposes {
    * Replaces a mutable key's value if it still has `version`. Resolves to `undefined` if the key is vacant, and rejects
    * with `WriteOnce` if it is not mutable. If the response is lost, it retries and learns the true result.
    */
-  swap<T>(key: Key, version: Version, value: T, options?: KeyOptions): Promise<Revised<T> | undefined>;
+  swap<T>(key: Key, version: Version, value: T, options?: KeyOptions & SlidingOptions): Promise<Revised<T> | undefined>;
   /**
    * Reads the key, calls `change` and swaps the result in, until a swap wins or a given `timeout` has passed. A vacant
    * key is created, with the leases. `change` may run several times, but at most one result takes effect.
@@ -220,7 +220,7 @@ export interface Client extends Disposes {
   update<T>(
     key: Key,
     change: (old: T | undefined) => T | PromiseLike<T>,
-    options?: Omit<EntryOptions, "erasable" | "mutable">,
+    options?: Omit<EntryOptions, "erasable" | "mutable"> & SlidingOptions,
   ): Promise<Revised<T>>;
   /** The value of a key, if it has one. With `wait`, waits for it for so long. */
   get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;

@@ -142,6 +142,8 @@ extern "C" {
     fn until(this: &Leases) -> Option<f64>;
     #[wasm_bindgen(method, getter)]
     fn ttl(this: &Leases) -> Option<f64>;
+    #[wasm_bindgen(method, getter, js_name = changeTtl)]
+    fn change_ttl(this: &Leases) -> Option<bool>;
     #[wasm_bindgen(method, getter)]
     fn session(this: &Leases) -> Option<String>;
     #[wasm_bindgen(method, getter, js_name = boundTo)]
@@ -207,8 +209,8 @@ impl Node {
         if let Some(time) = leases.expires_in() {
             put = put.expires_in(duration(time));
         }
-        if let Some(ttl) = leases.ttl() {
-            put = put.ttl(duration(ttl));
+        if let Some(ttl) = leases.ttl().map(duration) {
+            put = if leases.change_ttl() == Some(true) { put.change_ttl(ttl) } else { put.ttl(ttl) };
         }
         if let Some(moment) = leases.until().and_then(|since| UNIX_EPOCH.checked_add(duration(since))) {
             put = put.until(moment);
@@ -260,6 +262,7 @@ impl Node {
     }
 
     /// Replaces the value of a mutable key if it has this version. Resolves to `undefined` if the key is vacant.
+    #[allow(clippy::too_many_arguments)] // numbers cross the boundary without a call into JavaScript
     pub fn swap(
         &self,
         bucket: &str,
@@ -267,10 +270,14 @@ impl Node {
         generation: f64,
         revision: f64,
         value: Vec<u8>,
+        #[wasm_bindgen(unchecked_param_type = "object")] leases: &Leases,
         timeout: f64,
     ) -> Result<Call, Thrown> {
         let (key, value) = (Key::from_cbor(key)?, Value::from_cbor(value)?);
-        let swap = self.cluster.swap(key, version(generation, revision), value);
+        let mut swap = self.cluster.swap(key, version(generation, revision), value);
+        if let Some(ttl) = leases.ttl().map(duration) {
+            swap = if leases.change_ttl() == Some(true) { swap.change_ttl(ttl) } else { swap.ttl(ttl) };
+        }
         Ok(Call::new(swap.bucket(bucket).timeout(duration(timeout))))
     }
 

@@ -43,6 +43,7 @@ const KINDS = {
     read: (value) => [isA(value, Date) ? value.getTime() : value].find(Number.isFinite),
   },
   expiresIn: TIME,
+  changeTtl: FLAG,
   erasable: FLAG,
   mutable: FLAG,
   ifVersion: ANY,
@@ -129,6 +130,7 @@ export function read(method, options, names, kinds = {}) {
     if (value === undefined || (value === null && name !== "boundTo") || (value === Infinity && of === TIME)) continue;
     all[name] = argument(value, `options.${name}`, of);
   }
+  if (all.changeTtl && all.ttl === undefined) throw invalid("options.changeTtl: give the new ttl too");
   return all;
 }
 

@@ -101,6 +101,12 @@ function lifetimeOf({ until = Infinity, expiresIn = Infinity }) {
   return () => Math.min(until, expiresIn);
 }
 
+/** @param {Options} options */
+function sliding({ ttl, changeTtl }) {
+  if (changeTtl && ttl === undefined) throw invalid("options.changeTtl: give the new ttl too");
+  return { ttl: time(ttl), change_ttl: changeTtl };
+}
+
 /**
  * @param {Nodes} nodes
  * @param {Options} options
@@ -134,7 +140,7 @@ export async function put(nodes, key, value, options, { set } = {}) {
   }
   const request = { method: "PUT", path: pathOf(nodes, key), body: nodes.codec.value(value) };
   const lifetime = lifetimeOf(options);
-  const parameters = { bucket, erasable, mutable, set, ttl: time(options.ttl), ...(await leases(nodes, options)) };
+  const parameters = { bucket, erasable, mutable, set, ...sliding(options), ...(await leases(nodes, options)) };
   const chosen = await call(nodes, { ...request, parameters, lifetime }, options);
   if (chosen?.won && typeof options.until === "object" && lifetime() === 0) {
     const detail = "the entry's deadline has passed; its value may have been visible briefly";
@@ -153,7 +159,7 @@ export async function put(nodes, key, value, options, { set } = {}) {
 export function swap(nodes, key, version, value, options) {
   const [{ headers }, path, body] = [condition(version), pathOf(nodes, key), nodes.codec.value(value)];
   // A node without swaps would ignore the header and put the value, but it refuses `mutable`.
-  const parameters = { bucket: options.bucket, mutable: true };
+  const parameters = { bucket: options.bucket, mutable: true, ...sliding(options) };
   return callOnce(nodes, { method: "PUT", path, parameters, headers, body }, options).catch(ignoreAbsent);
 }
 

@@ -13,7 +13,7 @@ import { HttpError, invalid } from "./request.js";
  *   Record<"timeout" | "wait" | "ttl" | "expiresIn" | "from", number> &
  *   Record<"until", number | Date> &
  *   Record<"erasable" | "mutable" | "ifAvailable" | "steal" | "typed" | "throwOnLeave", boolean> &
- *   Record<"consistent" | "local" | "strict", boolean> &
+ *   Record<"consistent" | "local" | "strict" | "changeTtl", boolean> &
  *   Record<"bucket" | "boundToBucket" | "by" | "pass", string> &
  *   Record<"session" | "boundTo" | "ifVersion", unknown> &
  *   { mode: "exclusive" | "shared", signal: AbortSignal, onQuorum: (hasQuorum: boolean) => void, onReset: () => void }
@@ -25,15 +25,16 @@ const TIMED = "timeout signal";
 const KEY = `bucket ${TIMED}`;
 const LEASES = "until expiresIn session boundTo boundToBucket";
 const WRITE = `${LEASES} erasable mutable ${KEY}`;
+const SLIDING = "ttl changeTtl";
 const HOLD = `ttl session wait steal ${TIMED}`;
 
 const OPTIONS = {
   connect: "pass typed throwOnLeave strict",
   put: WRITE,
-  set: `ttl ${WRITE}`,
+  set: `${SLIDING} ${WRITE}`,
   get: `wait local ${KEY}`,
-  swap: KEY,
-  update: `${LEASES} ${KEY}`,
+  swap: `${SLIDING} ${KEY}`,
+  update: `${SLIDING} ${LEASES} ${KEY}`,
   erase: `ifVersion ${KEY}`,
   erasePrefix: KEY,
   expiry: KEY,
@@ -120,6 +121,7 @@ const KINDS = {
   from: ["a non-negative integer", (value) => (Number.isSafeInteger(value) && value >= 0 ? value : undefined)],
   erasable: FLAG,
   mutable: FLAG,
+  changeTtl: FLAG,
   local: FLAG,
   consistent: FLAG,
   ifAvailable: FLAG,

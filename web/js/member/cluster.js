@@ -30,6 +30,7 @@ import { ownMessages, untilLeave } from "./streams.js";
 const TIMED = "timeout signal";
 const KEY = `bucket ${TIMED}`;
 const LEASED = `session until expiresIn boundTo boundToBucket ${KEY}`;
+const SLIDING = "ttl changeTtl";
 const HELD = `ttl session ${TIMED}`;
 const WATCH = "onQuorum signal";
 const FOR_EVER = { timeout: Infinity, signal: undefined };
@@ -84,15 +85,16 @@ export class Cluster extends Handle {
   }
 
   async set(key, value, options) {
-    return this.#put(keyOf(key), value, { ...read("set", options, `ttl ${LEASED}`), overwrites: true });
+    return this.#put(keyOf(key), value, { ...read("set", options, `${SLIDING} ${LEASED}`), overwrites: true });
   }
 
   async swap(key, expected, value, options) {
-    return swap(this.#tab, keyOf(key), version(expected, "version"), value, read("swap", options, KEY));
+    const [bytes, current] = [keyOf(key), version(expected, "version")];
+    return swap(this.#tab, bytes, current, value, read("swap", options, `${SLIDING} ${KEY}`));
   }
 
   async update(key, change, options) {
-    const [bytes, checked] = [keyOf(key), read("update", options, LEASED)];
+    const [bytes, checked] = [keyOf(key), read("update", options, `${SLIDING} ${LEASED}`)];
     // A promise of a session is awaited only if the key is vacant.
     checked.session?.catch?.(ignore);
     const create = (value, timeout) => this.#put(bytes, value, { ...checked, mutable: true, timeout });

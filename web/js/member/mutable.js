@@ -9,7 +9,7 @@ import { unlessAborted } from "../common/waiting.js";
 import { timed } from "./calls.js";
 
 /** @typedef {import("./tab.js").Tab} Tab */
-/** @typedef {{ bucket: string, timeout: number, signal?: AbortSignal }} Options */
+/** @typedef {{ bucket: string, timeout: number, signal?: AbortSignal, ttl?: number, changeTtl?: boolean }} Options */
 
 /**
  * @param {Tab} tab
@@ -18,10 +18,10 @@ import { timed } from "./calls.js";
  * @param {unknown} value
  * @param {Options} options
  */
-export function swap(tab, key, { generation, revision = 0 }, value, { bucket, timeout, signal }) {
+export function swap(tab, key, { generation, revision = 0 }, value, { bucket, timeout, signal, ...expiry }) {
   const item = encode(value);
   const run = (/** @type {number} */ timeout) =>
-    timed(tab, { timeout, signal }, (core, left) => core.swap(bucket, key, generation, revision, item, left));
+    timed(tab, { timeout, signal }, (core, left) => core.swap(bucket, key, generation, revision, item, expiry, left));
   return tab.admit(key, item, run, { timeout, signal });
 }
 
@@ -34,7 +34,7 @@ export function swap(tab, key, { generation, revision = 0 }, value, { bucket, ti
  * @param {(value: unknown, timeout: number) => Promise<any>} create Puts a vacant key, with its leases.
  * @param {Options} options
  */
-export async function update(tab, key, change, create, { bucket, timeout, signal }) {
+export async function update(tab, key, change, create, { bucket, timeout, signal, ttl, changeTtl }) {
   if (typeof change !== "function") throw invalid("update: expected a function");
   const end = performance.now() + timeout;
   const left = () => end - performance.now();
@@ -48,7 +48,7 @@ export async function update(tab, key, change, create, { bucket, timeout, signal
       return timed(tab, { timeout: left(), signal }, (core, time) => core.get(bucket, key, false, false, time));
     },
     put: (value) => create(value, left()),
-    swap: (version, value) => swap(tab, key, version, value, { bucket, timeout: left(), signal }),
+    swap: (version, value) => swap(tab, key, version, value, { bucket, timeout: left(), signal, ttl, changeTtl }),
   };
   const compute = (/** @type {unknown} */ old) => limited(() => change(old), timedOut);
   return updateInTurn(queuesOf(tab), `${key} ${bucket}`, ...keepingTurn(compute, steps), PaxosError);

@@ -85,13 +85,15 @@ export interface PutOptions extends KeyOptions {
 /** For `set` and `update`. The leases apply when the call creates the key. */
 export type SetOptions = Omit<PutOptions, "erasable" | "mutable">;
 
-/** For `set`. */
+/** For `set`, `swap` and `update`. */
 export interface SlidingOptions {
   /**
-   * The key expires unless it is set again with the same `ttl` within this time, from 1 second to 24 hours. It cannot
-   * be combined with another lease, or be added to an existing key.
+   * The key expires unless it is written again with `ttl` within this time, from 1 second to 24 hours. It cannot be
+   * combined with another lease, or be added to an existing key.
    */
   ttl?: Milliseconds | undefined;
+  /** Lets `ttl` replace the key's TTL. Without it, a different one is refused with `InvalidArgument`. */
+  changeTtl?: boolean | undefined;
 }
 
 /** The time limits of an entry. */
@@ -397,14 +399,18 @@ export interface Cluster extends Disposes {
    * Replaces the value of a mutable key if it still has `version`. Resolves to `undefined` if the key is vacant. The
    * entry keeps its generation and leases. After a timeout, an abort or `LeaseEnded`, the effect is unknown.
    */
-  swap<T>(key: Key, version: Version, value: T, options?: KeyOptions): Promise<Revised<T> | undefined>;
+  swap<T>(key: Key, version: Version, value: T, options?: KeyOptions & SlidingOptions): Promise<Revised<T> | undefined>;
   /** Creates a mutable key, or overwrites its value. `InvalidArgument` if an existing entry lacks a requested lease. */
   set<T>(key: Key, value: T, options?: SetOptions & SlidingOptions): Promise<Revised<T>>;
   /**
    * Reads a key, applies `change` and swaps the result in, until a swap wins. For a vacant key, `change` gets
    * `undefined` and the key is created as mutable. It may run several times, and only its last result takes effect.
    */
-  update<T>(key: Key, change: (value: T | undefined) => T | PromiseLike<T>, options?: SetOptions): Promise<Revised<T>>;
+  update<T>(
+    key: Key,
+    change: (value: T | undefined) => T | PromiseLike<T>,
+    options?: SetOptions & SlidingOptions,
+  ): Promise<Revised<T>>;
   /** A key's deadline and TTL, or `undefined` if it is vacant. */
   expiry(key: Key, options?: KeyOptions): Promise<Expiry | undefined>;
   /** The `id` of the session that a key is bound to, if any. */
