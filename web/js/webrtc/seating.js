@@ -28,7 +28,7 @@ const POLL = 100;
  * How long a seat may be absent unless `replaceAfter` is set, in milliseconds. A standby is quick, because the next tab
  * to close would stop the room. Shrinking gives up fault tolerance, so it waits for a reload.
  */
-const [REPLACE_AFTER, SHRINK_AFTER] = [500, 5_000];
+export const [REPLACE_AFTER, SHRINK_AFTER] = [500, 5_000];
 
 /** Takes the place of a tab's `Spare`. */
 export class Seating {

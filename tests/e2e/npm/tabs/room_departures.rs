@@ -1,8 +1,5 @@
 //! Ordinary departures from a room with the default times. Each origin is a device, in Chromium and Firefox by turns.
 
-use std::thread::sleep;
-use std::time::Duration;
-
 use paxoskv_browsers::{Browser, Kind, Site, Tab};
 use serde_json::json;
 
@@ -66,12 +63,14 @@ fn three_of_five_go_on_without_the_first_two() {
     }
 }
 
+/// The simulation of rooms closes them 2 s apart, in virtual time and with the same default.
 #[test]
 #[ignore = "long"]
-fn four_of_six_go_on_after_two_tabs_close_two_seconds_apart() {
+fn four_of_six_go_on_after_two_tabs_close() {
     in_room_of(&[Browser::start(Kind::Chromium)], "", "", |[a, b, c, d, e, f]| {
+        assert_eq!(d.run("return (await import('/pkg/webrtc/seating.js')).REPLACE_AFTER"), 500);
         a.close();
-        sleep(Duration::from_secs(2));
+        d.gets_a_seat();
         b.close();
         assert_eq!([&c, &d, &e, &f].map(count), [7, 8, 9, 10]);
     });
