@@ -40,8 +40,7 @@ impl Run {
         } else if episode >= 10 && self.scenario.is_calm() {
             self.time_failover(node).await?;
         }
-        let (phase, has_compaction) = (self.scenario.delays.phase(), self.scenario.has_compaction);
-        self.times.take().compare(new, phase, has_compaction, &mut self.measurements.borrow_mut());
+        self.times.take().compare(new, self.scenario.has_compaction, &mut self.measurements.borrow_mut());
         Ok(())
     }
 
