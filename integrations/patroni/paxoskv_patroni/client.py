@@ -1,1 +1,1 @@
-../../client.py
+../../shared/client.py

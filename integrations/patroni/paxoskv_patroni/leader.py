@@ -1,21 +1,23 @@
 """The leader lock.
 
-A key's TTL cannot change, but Patroni's can. So the key `leader` has none. It names a member and a *lease*, which is a
-key with a sliding expiry, and counts only while that exists. One swap moves the lock to a lease with another TTL.
+The key `leader` has no TTL. It names a member and a *lease*, which is a key with a sliding expiry, and counts only
+while that exists. Members of all releases share this format. Each TTL has its own lease, because a `change_ttl` that
+a frozen node executes late could shorten a lease that the primary relies on.
 
 A holder sets its lease and then swaps `leader`. A challenger reads `leader`, finds the lease vacant, and swaps the
 version that it read. So if a late holder creates its lease again, only one of their swaps wins.
 """
 
-from .client import Client, Json, duration, key_path, version_of
+from .client import Client, duration, key_path, version_of
+from .responses import Json
 
 LEADER = "leader"
 LEASES = "leases/"
 
 
-def live_leader(entries: dict[str, Json]) -> Json | None:
-    entry = entries.get(LEADER)
-    return entry if entry and entry["value"]["lease"] in entries else None
+def live_leader(values: Json) -> str | None:
+    leader = values.get(LEADER)
+    return leader["name"] if leader and leader["lease"] in values else None
 
 
 class LeaderLock:
@@ -44,10 +46,11 @@ class LeaderLock:
 
     def release(self) -> bool:
         deadline = self._client.deadline()
-        entry = self._client.get(self._key, deadline)
-        if not entry or not self._is_own(entry):
-            return False
-        return self._client.request("DELETE", key_path(self._key), version=version_of(entry), deadline=deadline).ok
+        # A delayed renewal can change the version.
+        while (entry := self._client.get(self._key, deadline)) and self._is_own(entry):
+            if self._client.erase(self._key, version_of(entry), deadline):
+                return True
+        return False
 
     def _is_own(self, entry: Json) -> bool:
         return bool(entry["value"]["name"] == self._name)
@@ -60,4 +63,4 @@ class LeaderLock:
         response = self._client.request(
             "PUT", key_path(self._key), {"mutable": ""}, value, version=version, deadline=deadline
         )
-        return bool(response.body.get("won"))
+        return response.won()

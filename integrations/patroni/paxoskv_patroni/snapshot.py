@@ -6,13 +6,15 @@ from typing import TypeVar
 
 from patroni import dcs
 
-from .client import Json, version_of
-from .leader import live_leader
+from .client import version_of
+from .leader import LEADER, live_leader
+from .responses import Json
 
 T = TypeVar("T")
 
 CONFIG = "config"
 MEMBERS = "members/"
+STATUS = "status"
 
 
 def cluster_of(entries: dict[str, Json]) -> dcs.Cluster:
@@ -27,18 +29,27 @@ def cluster_of(entries: dict[str, Json]) -> dcs.Cluster:
         if key.startswith(MEMBERS)
     }
     leader = None
-    if entry := live_leader(entries):
-        name, version = entry["value"]["name"], version_of(entry)
+    if name := live_leader(values):
+        version = version_of(entries[LEADER])
         member = members.get(MEMBERS + name, dcs.Member(version, name, None, {}))
-        leader = dcs.Leader(version, entry["value"]["lease"], member)
+        leader = dcs.Leader(version, values[LEADER]["lease"], member)
     return dcs.Cluster(
         values.get("initialize", {}).get("sysid"),
         parsed(CONFIG, dcs.ClusterConfig.from_node),
         leader,
-        dcs.Status.from_node(values.get("status")),
+        dcs.Status.from_node(values.get(STATUS) or values.get("optime/leader")),
         list(members.values()),
         parsed("failover", dcs.Failover.from_node),
         parsed("sync", dcs.SyncState.from_node) or dcs.SyncState.empty(),
         parsed("history", dcs.TimelineHistory.from_node),
-        json.loads(values.get("failsafe", "null")),
+        _failsafe(values.get("failsafe", "")),
     )
+
+
+def _failsafe(text: str) -> dict[str, str] | None:
+    """A damaged value counts as none, so that the leader writes it again."""
+    try:
+        members = json.loads(text)
+    except (TypeError, ValueError):
+        return None
+    return members if isinstance(members, dict) else None

@@ -9,15 +9,16 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import wraps
 from http import HTTPStatus
-from typing import Any, Literal, ParamSpec, TypeVar
+from typing import Literal, ParamSpec, TypeVar
 
 from patroni.dcs import AbstractDCS, Cluster, Leader
 from patroni.exceptions import DCSError, PatroniFatalException
 from patroni.postgresql.mpp import AbstractMPP
 
-from .client import Client, Json, RequestError, duration, key_path, version_of
-from .leader import LEADER, LEASES, LeaderLock
-from .snapshot import CONFIG, cluster_of
+from .client import Client, duration, key_path, version_of
+from .leader import LeaderLock, live_leader
+from .responses import Json, RequestError
+from .snapshot import CONFIG, STATUS, cluster_of
 
 LOG = logging.getLogger(__name__)
 
@@ -31,6 +32,10 @@ INHERITED = ("namespace", "name", "scope", "loop_wait", "patronictl", "ttl", "re
 TTL = 30
 RETRY_TIMEOUT = 10
 WATCH_PAUSE = 1
+# A replica waits this much longer, so that the leader's next status starts its cycle.
+REPLICA_DELAY = 0.5
+# The share of `retry_timeout` that a write gets after a request has timed out.
+OUTAGE_SHARE = 1 / 10
 
 
 @contextmanager
@@ -41,6 +46,10 @@ def _raising() -> Iterator[None]:
     except RequestError as error:
         LOG.error("%s", error)
         raise DCSError(str(error)) from error
+    except Exception as error:
+        # After any other exception of a read, a primary would neither renew its lock nor step down.
+        LOG.exception("cannot interpret Patroni's keys")
+        raise DCSError(f"cannot interpret Patroni's keys: {error!r}") from error
 
 
 def _or_false(write: Callable[P, T]) -> Callable[P, T | Literal[False]]:
@@ -71,7 +80,7 @@ class PaxosKV(AbstractDCS):
     def __init__(self, config: Json, mpp: AbstractMPP) -> None:
         super().__init__(config, mpp)
         self._client = _connect(config)
-        self._ttl = int(config.get("ttl", TTL))
+        self._ttl = int(config.get("ttl") or TTL)
         self._lock = LeaderLock(self._client, self.client_path(""), self._name)
         if not self._ctl:
             threading.Thread(target=self._follow, name="paxoskv-watch", daemon=True).start()
@@ -96,7 +105,7 @@ class PaxosKV(AbstractDCS):
         groups: dict[int, dict[str, Json]] = defaultdict(dict)
         for key, entry in self._client.entries(path).items():
             group, _, name = key.partition("/")
-            if group.isdecimal():
+            if self._mpp.group_re.match(group):
                 groups[int(group)][name] = entry
         return {group: cluster_of(entries) for group, entries in groups.items()}
 
@@ -123,11 +132,11 @@ class PaxosKV(AbstractDCS):
     @_or_false
     def touch_member(self, data: Json) -> bool:
         path, sliding = key_path(self.member_path), {"set": "", "ttl": duration(self._ttl)}
-        response = self._client.request("PUT", path, sliding, json.dumps(data))
+        value, deadline = json.dumps(data), self._write_deadline()
+        response = self._client.request("PUT", path, sliding, value, deadline=deadline)
         if response.status == HTTPStatus.CONFLICT:
-            # The TTL has changed.
-            self._erase(self.member_path)
-            response = self._client.request("PUT", path, sliding, json.dumps(data))
+            # Older nodes refuse this flag, so it is sent only when needed.
+            response = self._client.request("PUT", path, {**sliding, "change_ttl": ""}, value, deadline=deadline)
         return bool(response.require())
 
     @_or_false
@@ -168,19 +177,23 @@ class PaxosKV(AbstractDCS):
         return bool(self._write(self.failsafe_path, value))
 
     def watch(self, leader_version: str | None, timeout: float) -> bool:
-        if is_woken := self.event.wait(timeout):
+        if is_woken := self.event.wait(timeout + REPLICA_DELAY if leader_version else timeout):
             self.event.clear()
         return is_woken
+
+    def _write_deadline(self) -> float:
+        """Several writes follow a renewal. With a full timeout each, a cut-off primary would outlast its lock."""
+        return time.monotonic() + self._client.timeout * (OUTAGE_SHARE if self._client.has_timed_out else 1)
 
     @_or_false
     def _write(self, key: str, value: object, version: str | None = None) -> str | bool:
         """Returns the new version. A plain set that a frozen node executes late could undo later writes."""
-        deadline, expected = self._client.deadline(), version
+        deadline, expected = self._write_deadline(), version
         while True:
             response = self._client.request(
                 "PUT", key_path(key), {"mutable": ""}, value, version=expected, deadline=deadline
             )
-            if response.status != HTTPStatus.PRECONDITION_FAILED and response.require()["won"]:
+            if response.won():
                 return version_of(response.body)
             if version:
                 return False
@@ -188,23 +201,26 @@ class PaxosKV(AbstractDCS):
 
     @_or_false
     def _erase(self, key: str, version: str | None = None) -> bool:
-        if not version and (entry := self._client.get(key)):
-            version = version_of(entry)
-        return not version or self._client.request("DELETE", key_path(key), version=version).ok
+        deadline = self._write_deadline()
+        if version:
+            return self._client.erase(key, version, deadline)
+        while entry := self._client.get(key, deadline):
+            if self._client.erase(key, version_of(entry), deadline):
+                break
+        return True
 
     def _follow(self) -> None:
-        """Wakes Patroni when the leader or the configuration changes. Its loop reads the store in any case."""
-        prefix = self.client_path("")
-        values: dict[str, Any] = {}
+        """Wakes Patroni for a new leader or configuration, and a replica for a new status. Its loop polls anyway."""
+        seen: tuple[object, ...] = ()
         while True:
             try:
-                for state in self._client.watch(prefix):
-                    name, value = state["key"].removeprefix(prefix), state.get("value")
-                    if name in (LEADER, CONFIG) and values.get(name) != value:
-                        values[name] = value
+                for values in self._client.watch(self.client_path("")):
+                    leader = live_leader(values)
+                    state = (leader, values.get(CONFIG), None if leader == self._name else values.get(STATUS))
+                    if state != seen:
+                        seen = state
                         self.event.set()
-                    elif name.startswith(LEASES) and value is None:
-                        self.event.set()
-            except RequestError as error:
-                LOG.debug("the watch has failed: %s", error)
+            except Exception as error:
+                # Patroni's own reads report the same problem.
+                LOG.debug("the watch has failed: %r", error)
             time.sleep(WATCH_PAUSE)

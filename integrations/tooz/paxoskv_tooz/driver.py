@@ -14,12 +14,15 @@ from .client import Client
 from .errors import translated
 from .groups import Groups, key_of
 from .lock import Lock
+from .session import RENEWAL_SHARE, SILENCE_SHARE
 
 LOG = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
 DEFAULTS = {"timeout": 30, "request_timeout": 10, "protocol": None, "ca_file": None, "pass_file": None}
+# The base class reads these.
+INHERITED = {"executor"}
 # The range of a session's TTL over HTTP, in seconds.
 SHORTEST, LONGEST = 1, 3600
 
@@ -33,12 +36,10 @@ class Driver(coordination.CoordinationDriverCachedRunWatchers, coordination.Coor
         Characteristics.DISTRIBUTED_ACROSS_HOSTS,
     )
 
-    _groups: Groups
-
     def __init__(self, member_id: bytes, parsed_url: SplitResult, options: dict[str, Any]) -> None:
         super().__init__(member_id, parsed_url, options)
         # Services pass the options of other drivers too, so these cannot be errors.
-        for name in sorted(self._options.keys() - DEFAULTS.keys()):
+        for name in sorted(self._options.keys() - DEFAULTS.keys() - INHERITED):
             LOG.warning("the option %s is ignored: the PaxosKV driver has %s", name, ", ".join(DEFAULTS))
         given: dict[str, Any] = {**DEFAULTS, **self._options}
         hosts = parsed_url.netloc.split(",")
@@ -48,29 +49,46 @@ class Driver(coordination.CoordinationDriverCachedRunWatchers, coordination.Coor
             if not all(SHORTEST <= time <= LONGEST for time in (self._ttl, timeout)):
                 raise ValueError(f"timeout and request_timeout must be from {SHORTEST} to {LONGEST} seconds")
             self._client = Client(hosts, timeout, given["protocol"], given["ca_file"], given["pass_file"])
-        except ValueError as error:
+        except (TypeError, ValueError) as error:
             raise tooz.ToozError(f"invalid paxoskv:// URL: {error}") from error
         self._prefix = parsed_url.path.strip("/") or "tooz"
+        self._client.first_silence = self._ttl * SILENCE_SHARE
         self._locks: set[Lock] = set()
+        self._started_groups: Groups | None = None
+        self._is_stopped = False
+
+    @property
+    def _groups(self) -> Groups:
+        if self._started_groups is None:
+            raise tooz.ToozError("start the coordinator first")
+        return self._started_groups
 
     @translated()
     def _start(self) -> None:
-        self._groups = Groups(self._client, self._prefix, self._member_id, self._ttl)
+        self._started_groups = Groups(self._client, self._prefix, self._member_id, self._ttl)
+        self._is_stopped = False
 
-    @translated()
+    def stop(self) -> None:
+        # The base class waits for the heart, which repeats a failing heartbeat for ever.
+        self._is_stopped = True
+        super().stop()
+
     def _stop(self) -> None:
+        # An earlier outage may be over.
+        self._client.has_timed_out = False
         for lock in self._locks.copy():
-            while lock.acquired:
-                lock.release()
+            lock.abandon()
         self._groups.close()
         self._client.close()
 
     @translated()
     def heartbeat(self) -> float:
-        for lock in self._locks.copy():
-            lock.heartbeat()
-        self._groups.renew()
-        return self._ttl
+        if not self._is_stopped:
+            for lock in self._locks.copy():
+                lock.renew()
+            self._groups.renew()
+        # The heart waits for half of this, and other callers may wait for all of it.
+        return 2 * self._ttl * RENEWAL_SHARE
 
     def get_lock(self, name: bytes) -> Lock:
         return Lock(name, key_of(self._prefix, "locks", name), self._client, self._ttl, self._locks)

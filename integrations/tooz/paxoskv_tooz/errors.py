@@ -6,7 +6,7 @@ from contextlib import contextmanager
 import tooz
 from tooz.coordination import ToozConnectionError
 
-from .client import RequestError, UnavailableError
+from .responses import RequestError, UnavailableError
 
 
 @contextmanager

@@ -9,7 +9,8 @@ from urllib.parse import quote, unquote_to_bytes
 from tooz import coordination, utils
 from tooz.coordination import Capabilities
 
-from .client import Client, Json, key_path, version_of
+from .client import Client, key_path, version_of
+from .responses import Json, RequestError, UnavailableError
 from .session import Session
 
 LOG = logging.getLogger(__name__)
@@ -49,18 +50,18 @@ class Groups:
             self._lapsed = set()
 
     def close(self) -> None:
-        self._session.close()
+        self._session.abandon()
 
     def create(self, group: bytes) -> None:
         if not self._client.create(self._key("groups", group), {}, {}):
-            raise coordination.GroupAlreadyExist(group)
+            raise coordination.GroupAlreadyExist(_text(group))
 
     def delete(self, group: bytes) -> None:
         version = version_of(self._group(group))
         if self.members(group):
-            raise coordination.GroupNotEmpty(group)
-        if not self._erase(self._key("groups", group), version):
-            raise coordination.GroupNotCreated(group)
+            raise coordination.GroupNotEmpty(_text(group))
+        if not self._client.erase(self._key("groups", group), version):
+            raise coordination.GroupNotCreated(_text(group))
 
     def names(self) -> list[bytes]:
         return [unquote_to_bytes(name) for name in self._client.entries(self._key("groups") + "/")]
@@ -75,15 +76,15 @@ class Groups:
         with self._mutex:
             self._joined.pop(group, None)
             key = self._key("members", group, self._member)
-            if not self._erase(key, version_of(self._membership(group, self._member))):
-                raise coordination.MemberNotJoined(group, self._member)
+            if not self._client.erase(key, version_of(self._membership(group, self._member))):
+                raise coordination.MemberNotJoined(_text(group), _text(self._member))
 
     def update(self, group: bytes, capabilities: Capabilities) -> None:
         path = key_path(self._key("members", group, self._member))
         with self._mutex:
             version = version_of(self._membership(group, self._member))
-            if not self._client.request("PUT", path, value=_encode(capabilities), version=version).ok:
-                raise coordination.MemberNotJoined(group, self._member)
+            if not self._client.request("PUT", path, value=_encode(capabilities), version=version).won():
+                raise coordination.MemberNotJoined(_text(group), _text(self._member))
             self._joined[group] = capabilities
 
     def members(self, group: bytes) -> dict[bytes, Capabilities | None]:
@@ -111,7 +112,7 @@ class Groups:
             return True
 
     def resign(self, group: bytes) -> bool:
-        return group in self._leads and self._erase(self._key("leaders", group), self._leads[group])
+        return group in self._leads and self._client.erase(self._key("leaders", group), self._leads[group])
 
     def leader(self, group: bytes) -> bytes | None:
         entry = self._client.get(self._key("leaders", group))
@@ -120,24 +121,33 @@ class Groups:
     def _enter(self, group: bytes, capabilities: Capabilities | None) -> None:
         self._group(group)
         leases = {"session": self._session.id, "bound_to": json.dumps(self._key("groups", group))}
-        if not self._client.create(self._key("members", group, self._member), _encode(capabilities), leases):
-            raise coordination.MemberAlreadyExist(group, self._member)
-
-    def _erase(self, key: str, version: str) -> bool:
-        return self._client.request("DELETE", key_path(key), version=version).ok
+        try:
+            is_new = self._client.create(self._key("members", group, self._member), _encode(capabilities), leases)
+        except RequestError as error:
+            if not isinstance(error, UnavailableError):
+                # The group may have been deleted meanwhile, which `join_group_create` must be able to tell.
+                self._group(group)
+            raise
+        if not is_new:
+            raise coordination.MemberAlreadyExist(_text(group), _text(self._member))
 
     def _group(self, group: bytes) -> Json:
         if entry := self._client.get(self._key("groups", group)):
             return entry
-        raise coordination.GroupNotCreated(group)
+        raise coordination.GroupNotCreated(_text(group))
 
     def _membership(self, group: bytes, member: bytes) -> Json:
         if entry := self._client.get(self._key("members", group, member)):
             return entry
-        raise coordination.MemberNotJoined(group, member)
+        raise coordination.MemberNotJoined(_text(group), _text(member))
 
     def _key(self, kind: str, *names: bytes) -> str:
         return key_of(self._prefix, kind, *names)
+
+
+def _text(name: bytes | str) -> str:
+    """The exceptions of tooz fail on names that are not UTF-8."""
+    return name.decode(errors="backslashreplace") if isinstance(name, bytes) else name
 
 
 def _encode(capabilities: Capabilities | None) -> Json:

@@ -8,8 +8,9 @@ from urllib.parse import quote
 
 from tooz import locking, utils
 
-from .client import ATTEMPT_SHARE, EVENTS, RETRY_PAUSE, Client, Query, UnavailableError, duration
+from .client import ATTEMPT_SHARE, RETRY_PAUSE, Client, Query, duration
 from .errors import translated
+from .responses import EVENTS, OlderReleaseError, Response, UnavailableError
 from .session import Session
 
 LOG = logging.getLogger(__name__)
@@ -17,6 +18,7 @@ LOG = logging.getLogger(__name__)
 # In seconds. A node queues requests that wait within this range, and sends them a comment at this interval.
 SHORTEST_WAIT, LONGEST_WAIT = 1, 30 * 24 * 3600
 KEEP_ALIVE = 1
+STEAL = {"steal": ""}
 
 
 class Lock(locking.Lock):
@@ -33,49 +35,70 @@ class Lock(locking.Lock):
 
     @property
     def acquired(self) -> bool:
+        """Turns False before a rival can get the lock. That is final, because the caller may then never release it."""
+        for session in self._sessions.copy():
+            if session.may_have_expired and self._forget(session):
+                LOG.warning("lock %r is lost, because no heartbeat has succeeded in time", self.name)
         return bool(self._sessions)
 
     @translated()
     def acquire(self, blocking: bool | float = True, shared: bool = False, timeout: float | None = None) -> bool:
         blocks, limit = utils.convert_blocking(blocking, timeout)
         end = time.monotonic() + ((math.inf if limit is None else limit) if blocks else 0)
+        session = self._take({"shared": ""} if shared else {}, end)
+        if session:
+            with self._mutex:
+                self._sessions.append(session)
+                self._held.add(self)
+        return session is not None
+
+    def _take(self, mode: Query, end: float) -> Session | None:
+        """Returns None if the lock is still taken at `end`."""
+        # Refusals are immediate, so an unbroken run of them means that no node will do.
+        refusals_end = self._client.deadline()
         while True:
+            # A repeat could queue behind its own grant, so it needs a new session.
+            session = Session(self._client, self._ttl)
             try:
-                session = self._request({"shared": ""} if shared else {}, end)
-            except _InterruptedError:
-                if time.monotonic() > end + self._client.timeout:
+                if self._request(session, mode, end):
+                    return session
+            except UnavailableError as error:
+                is_refusal = isinstance(error, OlderReleaseError)
+                if not is_refusal:
+                    refusals_end = self._client.deadline()
+                is_late = time.monotonic() > min(refusals_end, end + self._client.timeout)
+                # A second steal could hit the next holder.
+                if is_late or self._client.has_timed_out or (mode == STEAL and not is_refusal):
                     raise
             else:
-                if session:
-                    break
                 if time.monotonic() >= end:
-                    return False
+                    return None
+                refusals_end = self._client.deadline()
             time.sleep(RETRY_PAUSE)
-        with self._mutex:
-            self._sessions.append(session)
-            self._held.add(self)
-        return True
 
-    def _request(self, mode: Query, end: float) -> Session | None:
-        """Returns None if the lock is taken. A repeat could queue behind its own grant, so it needs a new session."""
-        session = Session(self._client, self._ttl)
-        query, headers = {**mode, "session": session.id, "request": "0", "wait": "0s"}, {}
-        if (wait := min(end - time.monotonic(), LONGEST_WAIT)) >= SHORTEST_WAIT:
-            query.update(wait=duration(wait), timeout=duration(KEEP_ALIVE))
-            headers["Accept"] = EVENTS
-        silence = KEEP_ALIVE + self._client.timeout * ATTEMPT_SHARE
+    def _request(self, session: Session, mode: Query, end: float) -> bool:
+        """Unless the lock is granted, this withdraws the request, even after an interrupt."""
+        is_granted = False
         try:
-            response = self._client.attempt("POST", self._path, query, None, headers, silence)
-        except UnavailableError as error:
-            session.close()
-            raise _InterruptedError(str(error)) from error
-        # The grant may have been delayed for most of the TTL.
-        if response.ok and session.renew():
-            return session
-        session.close()
-        if response.body.get("code") not in ("Taken", "LeaseEnded"):
-            response.require()
-        return None
+            response = self._send(session, mode, end)
+            if response.body.get("code") not in ("Taken", "LeaseEnded"):
+                response.require()
+                # The grant may have been delayed for most of the TTL.
+                is_granted = session.renew()
+            return is_granted
+        finally:
+            if not is_granted:
+                session.abandon()
+
+    def _send(self, session: Session, mode: Query, end: float) -> Response:
+        query = {**mode, "session": session.id, "request": "0", "wait": "0s"}
+        silence = KEEP_ALIVE + self._client.timeout * ATTEMPT_SHARE
+        if (wait := min(end - time.monotonic(), LONGEST_WAIT)) < SHORTEST_WAIT:
+            return self._client.attempt("POST", self._path, query, None, {}, silence)
+        # If the node renewed the session, a waiter that has frozen would still get the lock.
+        query.update(wait=duration(wait), timeout=duration(KEEP_ALIVE), renew="false")
+        with session.renewing():
+            return self._client.attempt("POST", self._path, query, None, {"Accept": EVENTS}, silence)
 
     @translated()
     def release(self) -> bool:
@@ -87,16 +110,29 @@ class Lock(locking.Lock):
 
     @translated()
     def break_(self) -> bool:
-        thief = self._request({"steal": ""}, time.monotonic())
-        self.heartbeat()
-        return thief is not None and thief.close()
+        # A steal does not report whether there was a holder.
+        if probe := self._take({}, time.monotonic()):
+            probe.close()
+            return False
+        thief = self._take(STEAL, time.monotonic())
+        is_broken = thief is not None and thief.close()
+        self.renew()
+        return is_broken
 
     @translated()
     def heartbeat(self) -> bool:
+        self.renew()
+        return self.acquired
+
+    def renew(self) -> None:
         for session in self._sessions.copy():
             if not session.renew() and self._forget(session):
                 LOG.warning("lock %r has expired or was broken", self.name)
-        return self.acquired
+
+    def abandon(self) -> None:
+        for session in self._sessions.copy():
+            if self._forget(session):
+                session.abandon()
 
     def is_still_owner(self) -> bool:
         return self.heartbeat()
@@ -110,7 +146,3 @@ class Lock(locking.Lock):
             if not self._sessions:
                 self._held.discard(self)
             return True
-
-
-class _InterruptedError(UnavailableError):
-    """One node has failed during a request, which another node has then withdrawn."""

@@ -1,26 +1,28 @@
-"""A client of the HTTP API that fails over between nodes. Each package includes this file through a link."""
+"""A client of the HTTP API that fails over between nodes. Each package includes this directory through links."""
 
 import json
 import logging
+import math
 import secrets
 import ssl
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from contextlib import contextmanager
+from dataclasses import replace
 from http import HTTPStatus
-from pathlib import Path
-from typing import Any
 from urllib.parse import quote, urlencode
 
 import urllib3
 
+from .hosts import Host
+from .passes import PassFile
+from .responses import Json, LostResultError, OlderReleaseError, Response, UnavailableError, parse, watched_values
+
 LOG = logging.getLogger(__name__)
 
-Json = dict[str, Any]
 Query = Mapping[str, str]
 
 CLUSTER_ID = "Paxoskv-Cluster-Id"
-EVENTS = "text/event-stream"
 LANE_BYTES = 10
 # A silent node gets this share of a call's timeout, which leaves time for two others.
 ATTEMPT_SHARE = 1 / 3
@@ -29,34 +31,6 @@ RETRY_PAUSE = 0.1
 WATCH_SILENCE = 20
 LONGEST_IDLE = 5
 IDLE_CONNECTIONS = 16
-# Statuses that describe a key, a lock or a session, and are for the caller to interpret.
-RESULTS = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT, HTTPStatus.PRECONDITION_FAILED)
-
-
-class RequestError(Exception):
-    """A request has failed."""
-
-
-class UnavailableError(RequestError):
-    """No node has answered. A write may still take effect."""
-
-
-@dataclass(frozen=True)
-class Response:
-    status: int
-    body: Json
-    # Whether an earlier attempt may have taken effect.
-    is_repeat: bool = False
-
-    @property
-    def ok(self) -> bool:
-        return self.status < HTTPStatus.MULTIPLE_CHOICES
-
-    def require(self) -> Json:
-        """Returns the body of a success, and raises any other response."""
-        if not self.ok:
-            raise RequestError(f"PaxosKV responded with {self.status}: {self.body.get('detail')}")
-        return self.body
 
 
 def duration(seconds: float) -> str:
@@ -88,10 +62,15 @@ class Client:
         except OSError as error:
             raise ValueError(f"cannot read ca_file {ca_file}: {error}") from error
         self.timeout = timeout
-        self._urls = urls
+        # A further limit on each node's first attempt, for callers whose leases are shorter than the timeout allows.
+        self.first_silence = math.inf
+        # Whether the latest request has run out of time.
+        self.has_timed_out = False
+        self._protocol = protocol
+        self._hosts = [Host(url.host, url.port) for url in urls if url.host and url.port]
         self._current = 0
         self._last_used = time.monotonic()
-        self._pass_file = pass_file
+        self._pass_file = PassFile(pass_file) if pass_file else None
         self._cluster_id: str | None = None
         self._pool = urllib3.PoolManager(maxsize=IDLE_CONNECTIONS, retries=False, ssl_context=tls)
 
@@ -112,43 +91,57 @@ class Client:
         deadline = deadline or self.deadline()
         swap_id = f"{secrets.token_hex(LANE_BYTES)}.1"
         headers = {"If-Match": f'"{version}"', "Paxoskv-Swap-Id": swap_id} if version else {}
-        failure = None
+        failure: UnavailableError | None = None
+        tried: set[int] = set()
+        older: set[int] = set()
         while (left := deadline - time.monotonic()) > 0:
+            node = self._current
+            silence = min(left, self.timeout * ATTEMPT_SHARE, math.inf if node in tried else self.first_silence)
+            tried.add(node)
             try:
-                silence = min(left, self.timeout * ATTEMPT_SHARE)
                 response = self.attempt(method, path, query or {}, value, headers, silence)
-                return Response(response.status, response.body, is_repeat=failure is not None)
+                return replace(response, is_repeat=failure is not None)
             except UnavailableError as error:
+                if isinstance(error, OlderReleaseError):
+                    older.add(node)
+                if len(older) == len(self._hosts) or (version and isinstance(error, LostResultError)):
+                    raise
                 LOG.log(logging.DEBUG if failure else logging.WARNING, "trying another node: %s", error)
                 failure = failure or error
             if version:
                 headers["Paxoskv-Swap-Id"] = f"{swap_id};retry"
-            time.sleep(RETRY_PAUSE)
+            if self._current in tried:
+                time.sleep(RETRY_PAUSE)
+        self.has_timed_out = True
         raise UnavailableError(f"no PaxosKV node with a quorum answered in time: {failure or path}")
 
     def attempt(self, method: str, path: str, query: Query, value: object, headers: Query, silence: float) -> Response:
         """Sends a request once. If the node fails, or is silent for too long, the next request goes to another."""
-        if time.monotonic() - self._last_used > LONGEST_IDLE:
+        node, sent = self._current, time.monotonic()
+        if sent - self._last_used > LONGEST_IDLE:
             self._pool.clear()
-        node, self._last_used = self._current, time.monotonic()
+        self._last_used = sent
+        # The other nodes' addresses must be known before they are needed.
+        for host in self._hosts:
+            host.refresh()
         try:
-            answer = self._pool.request(
-                method,
-                self._url(node, path, query),
-                json=value,
-                headers={**headers, **self._headers()},
-                timeout=urllib3.Timeout(total=silence),
-            )
-            response = _parse(answer)
-        except (urllib3.exceptions.HTTPError, ValueError, UnavailableError) as error:
-            self._current = (node + 1) % len(self._urls)
-            raise UnavailableError(f"{self._urls[node]}: {error}") from error
+            with self._exchange(self._hosts[node], method, _target(path, query), value, headers, silence) as answer:
+                response = parse(answer, sent)
+        except UnavailableError:
+            # Another thread may have found a working node meanwhile.
+            if self._current == node:
+                self._current = (node + 1) % len(self._hosts)
+            raise
         self._cluster_id = self._cluster_id or answer.headers.get(CLUSTER_ID)
+        self.has_timed_out = False
         return response
 
     def get(self, key: str, deadline: float | None = None) -> Json | None:
         response = self.request("GET", key_path(key), deadline=deadline)
         return None if response.body.get("code") == "Absent" else response.require()
+
+    def erase(self, key: str, version: str, deadline: float | None = None) -> bool:
+        return self.request("DELETE", key_path(key), version=version, deadline=deadline).won()
 
     def create(self, key: str, value: Json, leases: Query) -> bool:
         """Returns False if the key exists. A repeat can lose to its first attempt, so the value gets a unique mark."""
@@ -167,55 +160,58 @@ class Client:
             query["after"] = page["next"]
 
     def watch(self, prefix: str) -> Iterator[Json]:
-        """Yields states of keys, until the stream ends or the client has moved to another node."""
-        node = self._current
-        url = self._url(node, "watch", {"prefix": prefix})
-        try:
-            with self._pool.request(
-                "GET", url, headers=self._headers(), timeout=WATCH_SILENCE, preload_content=False
-            ) as stream:
-                if stream.status != HTTPStatus.OK:
-                    _parse(stream).require()
-                for line in stream:
-                    if node != self._current:
-                        return
-                    if line.startswith(b"data:") and "key" in (state := json.loads(line.removeprefix(b"data:"))):
-                        yield state
-        except (urllib3.exceptions.HTTPError, ValueError) as error:
-            raise UnavailableError(f"{self._urls[node]}: {error}") from error
+        """Yields all values by the rest of their names, after each change. Ends when each node has failed once."""
+        target, first = _target("watch", {"prefix": prefix}), self._current
+        for host in self._hosts[first:] + self._hosts[:first]:
+            try:
+                # This ID requests the whole state, which shows the keys that were erased between two streams.
+                with self._exchange(host, "GET", target, None, {"Last-Event-ID": "0"}, WATCH_SILENCE) as stream:
+                    if stream.status != HTTPStatus.OK:
+                        parse(stream, time.monotonic()).require()
+                    if stream.headers.get("Paxoskv-Quorum") != "false":
+                        yield from watched_values(stream, prefix)
+            except UnavailableError as error:
+                LOG.debug("watching at another node: %s", error)
 
     def close(self) -> None:
         self._pool.clear()
 
-    def _url(self, node: int, path: str, query: Query) -> str:
-        return f"{self._urls[node]}/v1/{path}?{urlencode(query)}"
+    @contextmanager
+    def _exchange(
+        self, host: Host, method: str, target: str, value: object, headers: Query, silence: float
+    ) -> Iterator[urllib3.BaseHTTPResponse]:
+        """Yields a response with an unread body. Connects by address, so that urllib3 resolves no name."""
+        headers = {**headers, **self._headers(), "Host": host.authority}
+        # The certificate is still checked against the name.
+        tls = {"server_hostname": host.name}
+        deadline = time.monotonic() + silence
+        failure: Exception = UnavailableError("resolving the name took too long")
+        for address in host.addresses(silence):
+            if (left := deadline - time.monotonic()) <= 0:
+                break
+            try:
+                pool = self._pool.connection_from_host(address, host.port, self._protocol, tls)
+                timeout = urllib3.Timeout(total=left)
+                with pool.request(
+                    method, target, json=value, headers=headers, timeout=timeout, preload_content=False, redirect=False
+                ) as answer:
+                    yield answer
+                return
+            except (urllib3.exceptions.HTTPError, ValueError, UnavailableError) as error:
+                failure = error
+                host.note_failure(address)
+                # After any other error, the request may have been sent.
+                if not isinstance(error, urllib3.exceptions.NewConnectionError):
+                    break
+        kind = type(failure) if isinstance(failure, UnavailableError) else UnavailableError
+        raise kind(f"{self._protocol}://{host.authority}: {failure}") from failure
 
     def _headers(self) -> dict[str, str]:
         headers = {CLUSTER_ID: self._cluster_id} if self._cluster_id else {}
         if self._pass_file:
-            # Read each time, so that a pass can be replaced without a restart.
-            try:
-                (token,) = Path(self._pass_file).read_text().split()
-            except (OSError, ValueError) as error:
-                raise RequestError(f"cannot read one pass from {self._pass_file}: {error}") from error
-            headers["Authorization"] = f"Bearer {token}"
+            headers["Authorization"] = f"Bearer {self._pass_file.read()}"
         return headers
 
 
-def _parse(answer: urllib3.BaseHTTPResponse) -> Response:
-    for warning in answer.headers.getlist("Paxoskv-Warning"):
-        LOG.warning("PaxosKV: %s", warning)
-    if answer.headers.get("Content-Type") == EVENTS:
-        # A request that has waited ends with one event, which is its result or its problem.
-        body = json.loads(answer.data.partition(b"data:")[2])
-        status = body.get("status", answer.status)
-    else:
-        status, body = answer.status, json.loads(answer.data or b"{}")
-    is_other_cluster = status == HTTPStatus.CONFLICT and body.get("code") == "Refused"
-    has_failed = status >= HTTPStatus.TOO_MANY_REQUESTS and status != HTTPStatus.INSUFFICIENT_STORAGE
-    if has_failed or is_other_cluster:
-        raise UnavailableError(body.get("detail", status))
-    response = Response(status, body)
-    if status not in RESULTS:
-        response.require()
-    return response
+def _target(path: str, query: Query) -> str:
+    return f"/v1/{path}?{urlencode(query)}"
