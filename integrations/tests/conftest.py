@@ -3,12 +3,18 @@ from collections.abc import Iterator
 
 import pytest
 
+from name_server import NameServer
 from servers import SEATS, SERVER, EtcdServers, PaxosKVServers, Servers
 
 
 def pytest_configure() -> None:
     if os.getppid() != 1:
-        raise pytest.UsageError("these tests change the firewall: start them through integrations/tests/run")
+        raise pytest.UsageError("these tests change the firewall and mounts: start them through integrations/tests/run")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def name_server(tmp_path_factory: pytest.TempPathFactory) -> NameServer:
+    return NameServer(tmp_path_factory.mktemp("dns"))
 
 
 @pytest.fixture(scope="module")

@@ -40,7 +40,7 @@ class Member:
         config = {
             "scope": "test",
             "name": self.name,
-            servers.section: {"hosts": servers.hosts, **servers.credentials("--prefix=/service/test/")},
+            servers.section: {"hosts": servers.named_hosts, **servers.credentials("--prefix=/service/test/")},
             "restapi": {"listen": api, "connect_address": api},
             "watchdog": {"mode": "off"},
             "bootstrap": {"dcs": {"postgresql": {"use_pg_rewind": True}}},

@@ -2,12 +2,13 @@
 
 import os
 import secrets
+import shutil
 import signal
 import subprocess
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 from typing import TypeVar
 
@@ -44,6 +45,10 @@ def address(seat: int) -> str:
     return f"127.0.1.{seat}"
 
 
+def host_name(seat: int) -> str:
+    return f"kv{seat}.test"
+
+
 @contextmanager
 def dropping(*matches: str) -> Iterator[None]:
     """Drops the packets that match any of these nftables expressions, and checks that there were some."""
@@ -64,6 +69,7 @@ class Servers(ABC):
     def __init__(self, directory: Path) -> None:
         self.directory = directory
         self.hosts = [f"{address(seat)}:7400" for seat in SEATS]
+        self.named_hosts = [f"{host_name(seat)}:7400" for seat in SEATS]
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
 
     @abstractmethod
@@ -73,7 +79,7 @@ class Servers(ABC):
     def is_ready(self, host: str) -> bool: ...
 
     @abstractmethod
-    def credentials(self, *scope: str) -> dict[str, str]: ...
+    def credentials(self, *scope: str, lifetime: str = "30d") -> dict[str, str]: ...
 
     def start(self, *seats: int) -> None:
         for seat in seats:
@@ -123,25 +129,40 @@ class PaxosKVServers(Servers):
         super().__init__(directory)
         (directory / "secret").touch(mode=0o600)
         (directory / "secret").write_text(secrets.token_hex())
-        names = ",".join(f"IP:{address(seat)}" for seat in SEATS)
+        names = ",".join(f"IP:{address(seat)},DNS:{host_name(seat)}" for seat in SEATS)
         certify = (
             "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=node -keyout node.key "
             f"-out node.pem -addext basicConstraints=CA:FALSE -addext subjectAltName={names}"
         )
         subprocess.run(certify.split(), cwd=directory, check=True, capture_output=True)
         self._ca_file = str(directory / "node.pem")
+        self._small_disk = directory / "1"
+        self._small_disk.mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256m,mode=700", "disk", self._small_disk], check=True)
+
+    @contextmanager
+    def one_disk_full(self) -> Iterator[None]:
+        """Another program takes all free space of the first seat's disk."""
+        other = self._small_disk / "other"
+        try:
+            with suppress(OSError), open("/dev/zero", "rb") as zeros, other.open("wb") as file:
+                shutil.copyfileobj(zeros, file)
+            assert shutil.disk_usage(other).free == 0
+            yield
+        finally:
+            other.unlink()
 
     def arguments(self, seat: int) -> list[str]:
         own = self.hosts[seat - 1]
         others = ",".join(host for host in self.hosts if host != own)
-        security = "--secret-file secret --tls-cert node.pem --tls-key node.key"
+        security = f"--secret-file secret --tls-cert node.pem --tls-key node.key --allow-host {host_name(seat)}"
         return f"node {seat} --data {seat} --listen {own} --join {others} {security}".split()
 
     def is_ready(self, host: str) -> bool:
         return responds(f"https://{host}/readyz", self._ca_file)
 
-    def credentials(self, *scope: str) -> dict[str, str]:
-        command = [str(SERVER), "ticket", "--secret-file=secret", "--for=1d", *scope]
+    def credentials(self, *scope: str, lifetime: str = "30d") -> dict[str, str]:
+        command = [str(SERVER), "ticket", "--secret-file=secret", f"--for={lifetime}", *scope]
         file = self.directory / f"{secrets.token_hex()}.pass"
         file.write_bytes(subprocess.check_output(command, cwd=self.directory))
         return {"ca_file": self._ca_file, "pass_file": str(file)}
@@ -162,5 +183,5 @@ class EtcdServers(Servers):
     def is_ready(self, host: str) -> bool:
         return responds(f"http://{host}/health")
 
-    def credentials(self, *scope: str) -> dict[str, str]:
+    def credentials(self, *scope: str, lifetime: str = "30d") -> dict[str, str]:
         return {}

@@ -7,7 +7,9 @@ from contextlib import contextmanager
 import pytest
 
 from databases import Databases, Member
-from servers import SEATS, Servers, address, dropping, wait_for
+from name_server import NameServer
+from paxoskv_patroni.client import Client
+from servers import SEATS, PaxosKVServers, Servers, address, dropping, wait_for
 
 # Patroni's defaults, in seconds.
 TTL, LOOP_WAIT = 30, 10
@@ -60,6 +62,31 @@ def test_killed_primary_fails_over(databases: Databases, primary: Member) -> Non
     assert successor.query("UPDATE kept SET n = n + 1 RETURNING n") == 8
     primary.start()
     wait_for(lambda: primary.query("SELECT n FROM kept") == 8)
+
+
+def test_failover_with_one_full_disk(servers: Servers, databases: Databases, primary: Member) -> None:
+    if not isinstance(servers, PaxosKVServers):
+        pytest.skip("only PaxosKV has a seat on a small disk")
+    # With another application's keys, the store is larger than what the full disk leaves room for.
+    other = Client(servers.hosts, TTL, None, **servers.credentials())
+    for number in range(50):
+        assert other.create(f"other/{number}", {"data": "x" * 400_000}, {})
+    databases.settle()
+    with servers.one_disk_full():
+        primary.kill()
+        assert databases.successor_of(primary).query("CREATE TABLE written (); SELECT true")
+        primary.start()
+        databases.settle()
+    servers.wait_until_ready()
+
+
+def test_dns_outage_demotes_nobody(servers: Servers, name_server: NameServer, primary: Member) -> None:
+    with name_server.silent(), keeping(primary):
+        time.sleep(TTL)
+        # The primary also has to reach servers that it has not used yet.
+        for seat in SEATS:
+            with servers.killed(seat):
+                wait_for_renewal(primary)
 
 
 def test_primary_without_the_store_steps_down_first(databases: Databases, primary: Member) -> None:

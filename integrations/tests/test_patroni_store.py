@@ -1,14 +1,21 @@
 """The races and calls of the Patroni store that the scenarios do not reach."""
 
 from collections.abc import Callable
+from contextlib import suppress
+from io import BytesIO
+from pathlib import Path
 from typing import Any
 
 import pytest
+import urllib3
 from patroni.dcs import AbstractDCS, get_dcs
 from patroni.exceptions import DCSError, PatroniFatalException
 
+from name_server import NameServer
+from older_node import OF_25931697, older_node
+from paxoskv_patroni.client import Client, key_path
 from paxoskv_patroni.leader import LeaderLock
-from servers import LONGEST_WAIT, Servers, wait_for
+from servers import LONGEST_WAIT, Servers, address, host_name, wait_for
 
 Connect = Callable[..., AbstractDCS]
 
@@ -21,6 +28,21 @@ def connect(servers: Servers, request: pytest.FixtureRequest) -> Connect:
     # As for patronictl, the store starts no watch, which would outlive the test.
     common = {"scope": request.node.name, "ttl": LONG, "patronictl": True}
     return lambda name, **more: get_dcs({**common, "name": name, "paxoskv": dict(section), **more})
+
+
+def section_for(servers: Servers, *hosts: str) -> dict[str, object]:
+    return {"hosts": list(hosts), **servers.credentials()}
+
+
+def client_of(servers: Servers) -> Client:
+    return Client(servers.hosts, LONGEST_WAIT, None, **servers.credentials())
+
+
+def is_readable(store: AbstractDCS) -> bool:
+    with suppress(DCSError):
+        store.get_cluster()
+        return True
+    return False
 
 
 def test_late_renewal_and_challenger_cannot_both_win(connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -48,6 +70,15 @@ def test_restart_with_another_ttl_keeps_the_lock(connect: Connect) -> None:
     assert after.update_leader(after.get_cluster(), None)
     assert after.touch_member({"state": "running"})
     wait_for(lambda: (cluster := after.get_cluster()).leader is None and not cluster.members)
+
+
+def test_new_ttl_keeps_the_member_key(connect: Connect, servers: Servers) -> None:
+    store, generations = connect("anna"), set()
+    for ttl in (LONG, 2 * LONG, LONG):
+        store.set_ttl(ttl)
+        assert store.touch_member({"ttl": ttl})
+        generations.add(client_of(servers).entries(store.members_path)["anna"]["generation"])
+    assert len(generations) == 1
 
 
 def test_expiry_wakes_a_replica(connect: Connect) -> None:
@@ -90,3 +121,118 @@ def test_bad_section_is_explained(connect: Connect) -> None:
     for section, message in [({"hosts": ""}, "HOST:PORT"), ({"cacert": "file"}, "cacert is not an option")]:
         with pytest.raises(PatroniFatalException, match=message):
             connect("anna", paxoskv=section)
+
+
+def test_dns_outage_keeps_all_addresses(connect: Connect, servers: Servers, name_server: NameServer) -> None:
+    store = connect("anna", paxoskv=section_for(servers, *servers.named_hosts))
+    assert store.attempt_to_acquire_leader()
+    with name_server.silent(), servers.killed(1):
+        assert store.update_leader(store.get_cluster(), None)
+
+
+def test_first_lookup_has_a_timeout(connect: Connect, servers: Servers, name_server: NameServer) -> None:
+    with name_server.silent(), pytest.raises(DCSError, match="no name server has answered"):
+        connect("anna", retry_timeout=1, paxoskv=section_for(servers, *servers.named_hosts)).get_cluster()
+
+
+def test_follows_a_name_to_new_addresses(
+    connect: Connect, servers: Servers, name_server: NameServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    unused = "127.0.0.2"
+    monkeypatch.setitem(name_server.records, host_name(1), [unused])
+    store = connect("anna", retry_timeout=2, paxoskv=section_for(servers, servers.named_hosts[0]))
+    assert not is_readable(store)
+    name_server.records[host_name(1)] = [unused, address(1)]
+    wait_for(lambda: is_readable(store))
+
+
+def test_certificate_must_match_the_name(connect: Connect, servers: Servers, name_server: NameServer) -> None:
+    name_server.records["other.test"] = [address(1)]
+    with pytest.raises(DCSError, match="Hostname mismatch"):
+        connect("anna", retry_timeout=SHORT, paxoskv=section_for(servers, "other.test:7400")).get_cluster()
+
+
+def test_moves_on_from_an_older_node(connect: Connect, servers: Servers) -> None:
+    with older_node(servers, OF_25931697) as older:
+        for call in ("attempt_to_acquire_leader", "get_cluster", "delete_cluster"):
+            assert getattr(connect("anna", paxoskv=section_for(servers, older, *servers.hosts)), call)()
+        with pytest.raises(DCSError, match="upgrade this node"):
+            connect("anna", paxoskv=section_for(servers, older)).get_cluster()
+
+
+@pytest.mark.parametrize("problem", [b'{"code":"Timeout","forgotten":true}', b'{"code":"LeaseEnded"}'])
+def test_lost_result_ends_the_repeats(connect: Connect, monkeypatch: pytest.MonkeyPatch, problem: bytes) -> None:
+    methods = []
+
+    def respond(_pool: object, method: str, *_arguments: object, **_options: object) -> urllib3.HTTPResponse:
+        methods.append(method)
+        return urllib3.HTTPResponse(BytesIO(problem), status=504, preload_content=False)
+
+    monkeypatch.setattr(urllib3.HTTPConnectionPool, "urlopen", respond)
+    assert not connect("anna").set_config_value("{}", "0.0")
+    assert methods.count("PUT") == 1
+
+
+def test_warns_before_a_pass_expires(connect: Connect, servers: Servers, caplog: pytest.LogCaptureFixture) -> None:
+    section = section_for(servers, *servers.hosts)
+    store = connect("anna", paxoskv=section)
+    store.get_cluster()
+    assert "expires at" not in caplog.text
+    Path(servers.credentials(lifetime="2d")["pass_file"]).rename(str(section["pass_file"]))
+    store.get_cluster()
+    store.get_cluster()
+    assert caplog.text.count("expires at") == 1
+
+
+def test_damaged_keys_raise_only_dcs_errors(connect: Connect, servers: Servers) -> None:
+    store, client = connect("anna"), client_of(servers)
+    client.request("PUT", key_path(store.failsafe_path), value="{").require()
+    assert store.get_cluster().failsafe is None
+    client.request("PUT", key_path(store.leader_path), value="anna").require()
+    with pytest.raises(DCSError, match="cannot interpret"):
+        store.get_cluster()
+
+
+def test_status_wakes_a_replica(connect: Connect) -> None:
+    anna = connect("anna")
+    assert anna.attempt_to_acquire_leader()
+    bert = connect("bert", patronictl=False)
+    assert bert.watch(None, LONGEST_WAIT)
+    anna.write_leader_optime(7)
+    assert bert.watch(None, LONGEST_WAIT)
+
+
+def test_watch_leaves_a_cut_off_node(connect: Connect, servers: Servers) -> None:
+    anna = connect("anna", paxoskv=section_for(servers, servers.hosts[1]))
+    assert anna.attempt_to_acquire_leader()
+    bert = connect("bert", patronictl=False)
+    assert bert.watch(None, LONGEST_WAIT)
+    with servers.cut_off(1):
+        assert anna.delete_leader(anna.get_cluster().leader)
+        assert bert.watch(None, LONGEST_WAIT)
+    servers.wait_until_ready()
+
+
+class VirtualTime:
+    def __init__(self) -> None:
+        self.elapsed = 0.0
+
+    def monotonic(self) -> float:
+        return self.elapsed
+
+    def sleep(self, seconds: float) -> None:
+        self.elapsed += seconds
+
+
+def test_outage_is_reported_within_the_ttl(connect: Connect, servers: Servers, monkeypatch: pytest.MonkeyPatch) -> None:
+    store = connect("anna", ttl=30, retry_timeout=10, paxoskv=section_for(servers, f"{address(1)}:1"))
+    clock = VirtualTime()
+    for module in ("client", "store"):
+        monkeypatch.setattr(f"paxoskv_patroni.{module}.time", clock)
+    # What a primary does between a renewal and the read that makes it step down.
+    store.write_leader_optime(7)
+    store.write_failsafe({"anna": "url"})
+    assert not store.write_sync_state("anna", None, 0)
+    assert not store.touch_member({})
+    assert not is_readable(store)
+    assert clock.elapsed < store.ttl
