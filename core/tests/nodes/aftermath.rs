@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use futures::StreamExt;
 use futures::future::{join_all, try_join_all};
 use paxoskv_core::transport::Event;
 use paxoskv_core::wire::write_frame;
-use paxoskv_core::{Cluster, Timer};
+use paxoskv_core::{Cluster, Settings, Timer};
 
 use paxoskv_support::virtual_time::{World, test};
 
@@ -97,4 +98,23 @@ fn a_waiter_whose_withdrawal_was_lost_delays_nobody() {
     let began = world.timer.now();
     let _next = world.run(nodes[0].lock("job")).unwrap();
     assert!(world.timer.now() - began <= 10 * MS);
+}
+
+/// The report of seat 3 arrives after the listing has finished, and names rows that are about to be freed.
+#[test]
+fn a_listing_leaves_no_reads_behind() {
+    let mut world = World::with_delay(MS / 4);
+    world.settings = Settings { keep_names_for: 2_000 * MS, ..Settings::default() };
+    world.network.intercept(|from, to, _| u32::from(from == "seat 3" || to == "seat 3") * 2 * MS);
+    let [node, _two, _three] = [1, 2, 3].map(|seat| world.seat(seat));
+    world.pass(8_000 * MS);
+    for _ in 0..5 {
+        let session = world.run(node.open_session().ttl(10_000 * MS)).unwrap();
+        world.run(session.close()).unwrap();
+    }
+    world.pass(20 * MS);
+    assert_eq!(world.run(node.keys("").count()), 0);
+    let before = node.counters().quorum_reads;
+    world.pass(20_000 * MS);
+    assert_eq!(node.counters().quorum_reads, before);
 }

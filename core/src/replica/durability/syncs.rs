@@ -98,6 +98,10 @@ impl Syncs {
             }
             (self.running, self.finished) = (None, query.number);
         }
+        if !self.is_wanted() {
+            // A query that stayed would become overdue, and its keys would be read again and again.
+            self.reports = Reports::default();
+        }
         self.finished > before
     }
 
