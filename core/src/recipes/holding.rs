@@ -10,7 +10,7 @@ use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Chosen, Messages, Put, Session};
 use crate::driver::Deadline;
-use crate::types::{Effect, Error, Generation, Grant, Loss, SessionId, SessionState};
+use crate::types::{Effect, Error, Generation, Grant, Lease, Loss, SessionId, SessionState};
 
 /// A claim that is held through its own session until it is released, dropped or lost.
 ///
@@ -207,15 +207,15 @@ fn verdict(grant: Grant, after: SessionState, won: bool) -> Verdict {
     }
 }
 
-/// The current attempt's session, once it is open.
-pub(super) type Opened = Mutex<Option<SessionId>>;
+/// The lease that only the current attempt's entry has, once its session is open.
+pub(super) type Opened = Mutex<Option<Lease>>;
 
 /// Makes one attempt: opens a session and runs `put` attached to it.
 pub(super) async fn try_for(call: &Call, tenure: &Tenure, opened: &Opened, put: Put) -> Result<Try, Error> {
     let session = tenure.open(call).await?;
     let Some(grant) = session.grant() else { return Ok(Try::Interrupted) };
     tenure.enter(call).await;
-    *opened.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.id());
+    *opened.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.own_lease());
     let put = put.bound_to(&session).due(call.due);
     #[cfg(feature = "broken-rules")]
     if !crate::rules::Rules::of_thread().check_before_grant() {

@@ -152,13 +152,16 @@ impl Lock {
     ///
     /// Waiters keep their sessions. One may get the lock briefly and lose it, and a request [within](Self::bound_to) a
     /// session may fail with [`Error::LeaseEnded`]. A request that has won counts as a holder, even if its client has
-    /// yet to hear of that.
+    /// yet to hear of that. A holder within the same session as this request loses only the lock. If it
+    /// is [detached](LockGuard::detach) it is not notified, because the session can still be renewed.
     ///
     /// The previous holder is [notified](LockGuard::lost) only afterwards, up to 10 s later, and one that is paused
     /// continues its work when it resumes. Steal only locks whose [fencing tokens](LockGuard::token) are checked.
     ///
     /// # Errors
-    /// The errors of [`Cluster::lock`], and [`Error::InvalidArgument`] if the request is [shared](Self::shared).
+    /// The errors of [`Cluster::lock`], and [`Error::InvalidArgument`] if the request is [shared](Self::shared). That
+    /// is also the error for a request within the holder's own [`LockGuard::session`], or within a holder's session
+    /// that was opened over HTTP.
     pub async fn steal(self) -> Result<LockGuard, Error> {
         granted(self.run(Otherwise::Steal).await?)
     }

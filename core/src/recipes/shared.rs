@@ -38,7 +38,7 @@ impl Shareable<'_> {
     /// Acquires the lock exclusively. Returns `None` if it is held and `otherwise` is `GiveUp`.
     pub(super) async fn alone(&self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
         let thief = match otherwise {
-            Otherwise::Steal => Some(Thief::of_shareable(self.call, self.name).await?),
+            Otherwise::Steal => Some(Thief::of_shareable(self.call, self.tenure, self.name).await?),
             Otherwise::Wait | Otherwise::GiveUp => None,
         };
         loop {

@@ -5,10 +5,18 @@
 //!
 //! A remote client learns of a loss only when a renewal fails. So its session also ends if its request may have been
 //! granted in the meantime.
+//!
+//! A thief never ends its own session. Another request of that session loses only its claim.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use futures::future::{Either, select};
 
 use super::holders::{gate, holders, sharers};
-use crate::api::Found;
+use super::tenure::Tenure;
 use crate::api::call::Call;
+use crate::api::{Found, Session};
 use crate::codec::{Head, Reader};
 use crate::rules::Rules;
 use crate::types::{Error, KeyId, Lease};
@@ -17,8 +25,12 @@ use crate::wire::Op;
 /// The first field in the label of a session that was opened for a remote client.
 const REMOTE_LABEL: &str = "http";
 
+/// How long a thief waits for a remote request of its own session, whose release or withdrawal may be under way.
+const RELEASE_GRACE: Duration = Duration::from_secs(1);
+
 /// One request's right to evict others.
 pub(super) struct Thief<'a> {
+    tenure: &'a Tenure,
     /// The holders before the request queued.
     victims: Vec<Found>,
     /// The lock's name, if it is shareable.
@@ -27,26 +39,31 @@ pub(super) struct Thief<'a> {
 
 impl<'a> Thief<'a> {
     /// Reads the holder of a claim that has one key.
-    pub(super) async fn of_key(call: &Call, id: KeyId) -> Result<Self, Error> {
-        Ok(Self { victims: call.state(Op::Get { id }).await?.found.into_iter().collect(), shareable: None })
+    pub(super) async fn of_key(call: &Call, tenure: &'a Tenure, id: KeyId) -> Result<Self, Error> {
+        let victims = call.state(Op::Get { id }).await?.found.into_iter().collect();
+        Ok(Self { tenure, victims, shareable: None })
     }
 
     /// Reads the holders of a shareable lock.
     ///
     /// The entry at the gate may have ended before the places were read. It is then never seen again, nor evicted.
-    pub(super) async fn of_shareable(call: &Call, name: &'a str) -> Result<Self, Error> {
+    pub(super) async fn of_shareable(call: &Call, tenure: &'a Tenure, name: &'a str) -> Result<Self, Error> {
         let gate = call.state(Op::Get { id: gate(name)? }).await?;
         let mut victims = holders(call, name, gate.clone()).await?;
         if gate.found.is_some_and(|first| first.entry().is_erasable() || victims.len() > 1) {
             victims.remove(0);
         }
-        Ok(Self { victims, shareable: Some(name) })
+        // A refusal must come before any other holder is evicted.
+        for victim in &victims {
+            sibling_latch(call, tenure, victim).await?;
+        }
+        Ok(Self { tenure, victims, shareable: Some(name) })
     }
 
     /// Ends the entry in the key for which the thief queues: the claim's own key, or a gate.
     pub(super) async fn evict_rival(&self, call: &Call, rival: &Found) -> Result<(), Error> {
-        let (Some(name), Some(latch), false) =
-            (self.shareable, self.latch_of(rival), rival.entry().is_erasable())
+        let is_foreign_writer = !rival.entry().is_erasable() && common_session(self.tenure, rival).is_none();
+        let (Some(name), Some(latch), true) = (self.shareable, self.latch_of(rival), is_foreign_writer)
         else {
             return self.evict_holder(call, rival).await;
         };
@@ -64,12 +81,14 @@ impl<'a> Thief<'a> {
         end_session(call, rival).await
     }
 
-    /// Ends an entry whose request waits for nobody.
+    /// Ends an entry whose request waits for nobody, or is of the thief's own session.
     pub(super) async fn evict_holder(&self, call: &Call, holder: &Found) -> Result<(), Error> {
-        match self.latch_of(holder) {
-            Some(latch) if !is_remote(call, holder).await? => call.end(latch).await,
-            _ => end_session(call, holder).await,
-        }
+        let latch = match (sibling_latch(call, self.tenure, holder).await?, self.latch_of(holder)) {
+            (Some(latch), _) => latch,
+            (None, Some(latch)) if !is_remote(call, holder).await? => latch,
+            _ => return end_session(call, holder).await,
+        };
+        call.end(latch).await
     }
 
     /// The latch that ends only this request. `None` for a victim, and if the session was opened for the request.
@@ -81,6 +100,30 @@ impl<'a> Thief<'a> {
         let opener = found.owner()?.opener_latch();
         found.claim_latch().filter(|latch| Some(latch) != opener.as_ref())
     }
+}
+
+/// The thief's given session, if the entry is attached to it too.
+fn common_session<'a>(tenure: &'a Tenure, found: &Found) -> Option<&'a Session> {
+    tenure.within.as_ref().filter(|session| found.owner() == Some(session.id()))
+}
+
+/// The latch of an entry's request, if that is of the thief's own session.
+///
+/// Fails if the thief's request would end with it, or if its client would never learn of the loss.
+async fn sibling_latch(call: &Call, tenure: &Tenure, found: &Found) -> Result<Option<Lease>, Error> {
+    let Some(session) = common_session(tenure, found) else { return Ok(None) };
+    let refusal =
+        || Error::invalid("this session cannot steal from itself: release first, or use another session");
+    let is_separate = |latch: &Lease| session.leases().all(|own| own != *latch);
+    let latch = found.claim_latch().filter(is_separate).ok_or_else(refusal)?;
+    if tenure.is_delegated || is_remote(call, found).await? {
+        let grace = call.cluster.sleep_until(call.cluster.now().saturating_add(RELEASE_GRACE));
+        match select(pin!(call.ended(&latch)), pin!(grace)).await {
+            Either::Left((ended, _)) => ended?,
+            Either::Right(_) => return Err(refusal()),
+        }
+    }
+    Ok(Some(latch))
 }
 
 /// Whether an entry is attached to a session that was opened for a remote client.

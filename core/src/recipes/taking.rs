@@ -12,8 +12,8 @@ use super::holders::BUCKET;
 use super::holding::{Holding, Opened, Try, wait_for};
 use super::stealing::Thief;
 use super::tenure::Tenure;
-use crate::api::Put;
 use crate::api::call::Call;
+use crate::api::{Found, Put};
 use crate::types::{Bucket, Effect, Error, Key, KeyId, Value};
 use crate::wire::{Op, Turn};
 
@@ -106,7 +106,7 @@ async fn take_in(
         Otherwise::Wait => put.in_turn(Turn::Last),
         Otherwise::GiveUp => put,
         Otherwise::Steal => {
-            let thief = Thief::of_key(call, KeyId::of(&Bucket::system(bucket), &key)).await?;
+            let thief = Thief::of_key(call, tenure, KeyId::of(&Bucket::system(bucket), &key)).await?;
             return steal(bucket, call, tenure, key, put, &thief).await;
         }
     };
@@ -123,7 +123,7 @@ pub(super) async fn steal(
     thief: &Thief<'_>,
 ) -> Result<Try, Error> {
     let opened = Opened::default();
-    let own = || *opened.lock().unwrap_or_else(PoisonError::into_inner);
+    let own = || opened.lock().unwrap_or_else(PoisonError::into_inner);
     let mut taken = pin!(wait_for(call, tenure, &opened, put.in_turn(Turn::First)));
     let mut states = call.cluster.watch(key).library(bucket);
     loop {
@@ -133,7 +133,8 @@ pub(super) async fn steal(
             Either::Left((taken, _)) => return taken,
             Either::Right((state, _)) => state.ok_or(Error::Closed)??,
         };
-        let Some(rival) = state.found.filter(|rival| rival.owner() != own()) else { continue };
+        let is_own = |found: &Found| own().as_ref().is_some_and(|own| found.leases().contains(own));
+        let Some(rival) = state.found.filter(|found| !is_own(found)) else { continue };
         match select(taken.as_mut(), pin!(thief.evict_rival(call, &rival))).await {
             // The put can win before the eviction's last step.
             Either::Left((Ok(taken), eviction)) => return eviction.await.map(|()| taken),

@@ -183,8 +183,9 @@ macro_rules! tenure_methods {
 
         /// Holds the claim through an existing session, which can hold any number of claims and keys.
         ///
-        /// Releasing the claim keeps the session, but [stealing](crate::recipes::Lock::steal) it ends the session. The
-        /// request fails with [`Error::LeaseEnded`](crate::Error::LeaseEnded) if the session ends first.
+        /// Releasing the claim keeps the session, but [stealing](crate::recipes::Lock::steal) it from another session
+        /// ends this one. The request fails with [`Error::LeaseEnded`](crate::Error::LeaseEnded) if the session ends
+        /// first.
         ///
         /// Within a TTL session, a request that times out takes about a second more to withdraw. If its
         /// [effect](crate::Effect) is still unknown, the session may hold the claim: release it or close the session.

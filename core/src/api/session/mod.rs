@@ -176,7 +176,7 @@ impl Session {
     }
 
     /// The leases of an entry that is attached to this value.
-    pub(super) fn leases(&self) -> impl Iterator<Item = Lease> {
+    pub(crate) fn leases(&self) -> impl Iterator<Item = Lease> {
         self.scopes.iter().map(|scope| scope.latch.clone()).chain([self.anchor.lease()])
     }
 

@@ -29,20 +29,21 @@ async fn steal(node: Cluster, kind: Kind) -> Holding {
 
 /// Returns whether a remote client was granted the lock.
 async fn request(node: Cluster, kind: Kind, session: SessionId) -> bool {
+    request_or(Otherwise::Wait, node, kind, session).await == Ok(true)
+}
+
+async fn request_or(
+    otherwise: Otherwise,
+    node: Cluster,
+    kind: Kind,
+    session: SessionId,
+) -> Result<bool, Error> {
     let (name, value, through) =
         ("report".into(), Value::new(&1).unwrap(), Through::Given { session, ttl: None, name: None });
-    let request = Request {
-        kind,
-        name,
-        value,
-        through,
-        otherwise: Otherwise::Wait,
-        renewer: Renewer::Node,
-        timeout: LONG,
-    };
-    let Ok(Answer::Granted(holding)) = request.acquire(&node).await else { return false };
+    let request = Request { kind, name, value, through, otherwise, renewer: Renewer::Node, timeout: LONG };
+    let Answer::Granted(holding) = request.acquire(&node).await? else { return Ok(false) };
     holding.detach();
-    true
+    Ok(true)
 }
 
 fn remote_session(site: &mut Site) -> SessionId {
@@ -129,6 +130,60 @@ fn a_remote_client_that_is_granted_the_lock_during_a_steal_cannot_renew() {
             }
         }
         assert!(grants > 0, "{kind:?}, {is_shareable}");
+    }
+}
+
+#[test]
+fn a_holder_in_the_thiefs_session_loses_only_its_claim() {
+    for (host, has_ttl) in [(1, false), (OBSERVER, true)] {
+        let mut site = Site::new();
+        // The lock is shareable when it is held exclusively for the second time.
+        for kind in [Kind::Leadership, Kind::Lock, Kind::SharedLock, Kind::Lock] {
+            let (node, open) = (site.at(host), site.at(host).open_session());
+            site.run(async move {
+                let session = if has_ttl { open.ttl(LONG) } else { open }.await.unwrap();
+                let ledger = node.lock("ledger").bound_to(&session).await.unwrap();
+                let held = wait_for(node.clone(), kind, &session).await.unwrap();
+                let stolen: Holding = if kind == Kind::Leadership {
+                    node.election("report").campaign(&2).bound_to(&session).steal().await.unwrap().into()
+                } else {
+                    node.lock("report").bound_to(&session).steal().await.unwrap().into()
+                };
+                held.lost().await;
+                assert!(stolen.token() > held.token());
+                held.release().await.unwrap();
+                node.put(&session.id().to_string(), &1).bound_to(stolen.session()).await.unwrap();
+                assert!(stolen.is_held() && ledger.is_held(), "{kind:?}, {has_ttl}");
+            });
+        }
+    }
+}
+
+#[test]
+fn refuses_a_steal_that_is_nested_in_its_victim() {
+    let mut site = Site::new();
+    let (node, session) = (site.at(1), site.run(site.at(1).open_session()).unwrap());
+    let lock = || node.lock("report");
+    for request in [lock(), lock().ttl(LONG), lock().bound_to(&session), lock().shared()] {
+        let held = site.run(request).unwrap();
+        let error = site.run(lock().bound_to(held.session()).steal()).unwrap_err();
+        site.pass(100);
+        assert_eq!((error.code(), held.is_held()), ("InvalidArgument", true));
+    }
+}
+
+#[test]
+fn refuses_a_remote_session_that_steals_from_itself() {
+    for kind in [Kind::Lock, Kind::SharedLock] {
+        let mut site = Site::new();
+        let reader =
+            (kind == Kind::SharedLock).then(|| site.run(site.at(1).lock("report").shared()).unwrap());
+        let session = remote_session(&mut site);
+        assert!(site.run(request(site.at(2), kind, session)));
+        let error = site.run(request_or(Otherwise::Steal, site.at(3), Kind::Lock, session)).unwrap_err();
+        assert_eq!(error.code(), "InvalidArgument");
+        assert!(reader.is_none_or(|reader| reader.is_held()));
+        assert!(site.run(site.at(1).lock("report").release_for(session, None)).unwrap());
     }
 }
 

@@ -114,7 +114,12 @@ impl Run {
             // A claim within this one must count as lost before it can pass on.
             let nested = match !matches!(tenure, Tenure::Within(_)) && self.chance(200) {
                 true => {
-                    self.acquire(cluster, self.any_request(true), Tenure::Within(guard.session())).await?
+                    let mut inner = self.any_request(true);
+                    // A claim cannot be stolen from within itself.
+                    if (inner.target, inner.mode) == (request.target, Mode::Steal) {
+                        inner.mode = Mode::Wait;
+                    }
+                    self.acquire(cluster, inner, Tenure::Within(guard.session())).await?
                 }
                 false => None,
             };

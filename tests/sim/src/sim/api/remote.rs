@@ -166,6 +166,8 @@ impl Run {
                 return Err(format!("a waiter that holds nothing loses its session: {}", client.id));
             }
             Err(Error::LeaseEnded) => self.renew(self.any_node(), client.id).await?,
+            // A remote session cannot steal from itself, and a fault can hide its last release for a while.
+            Err(Error::InvalidArgument { .. }) if request.mode == Mode::Steal => {}
             Err(Error::Timeout { effect: Effect::None } | Error::NoQuorum { effect: Effect::None, .. }) => {}
             unknown => {
                 tolerated(unknown)?;
