@@ -17,6 +17,7 @@
 //! | [`stall`] | latency and throughput of whole nodes while a minority of seats is faulty |
 //! | `steady` | memory and stores of whole nodes under a load that never pauses |
 //! | `times`, `cache` | the comparison with a new cluster that ends each schedule |
+//! | `quiet` | the check that an idle cluster stops working |
 //! | [`rates`] | how latency, shares and hedging are judged |
 //! | [`paths`] | which rare paths were taken |
 //! | [`oracle`] | what must never happen |
@@ -27,6 +28,7 @@ pub mod disk;
 pub mod oracle;
 pub mod paths;
 pub mod plan;
+mod quiet;
 pub mod rates;
 pub mod rooms;
 pub mod stall;

@@ -11,7 +11,7 @@
 //! | `aged` | The stores with a long past from which some schedules start |
 //! | `upgrade` | The rolling upgrade with which some schedules start |
 //! | `oracle` | Safety of locks and sessions |
-//! | `progress`, `key_rivals`, `lock_rivals`, `restore` | The checks at the end |
+//! | `progress`, `key_rivals`, `lock_rivals`, `idle`, `restore` | The checks at the end |
 //! | `bystanders` | Holders and waiters, while another seat is replaced or restarts |
 //! | `recovery`, `timing` | The comparison with a new cluster, once faults and load have ended |
 //!
@@ -44,6 +44,7 @@ mod aged;
 mod bystanders;
 mod embedded;
 mod faults;
+mod idle;
 mod key_rivals;
 mod keys;
 mod lock_rivals;

@@ -12,6 +12,7 @@ use super::scenario::{Delays, MS, Scenario};
 use crate::previous;
 use crate::sim::disk::is_bootstrap;
 use crate::sim::paths::Taken;
+use crate::sim::quiet::Activity;
 use paxoskv_support::dice::{Dice, Stream, Streams};
 use paxoskv_support::virtual_time::VirtualTimer;
 
@@ -62,6 +63,8 @@ pub(super) struct Conditions {
     pub(super) has_jitter: bool,
     pub(super) faults: BTreeSet<Fault>,
     pub(super) trap: Option<Trap>,
+    /// Present while the cluster is expected to go quiet.
+    pub(super) activity: Option<Activity>,
     /// The seats that some proposal for the bootstrap has left empty.
     pub(super) left_out: BTreeSet<usize>,
     is_bootstrapped: bool,
@@ -86,6 +89,7 @@ impl Conditions {
             has_jitter: true,
             faults: BTreeSet::new(),
             trap: None,
+            activity: None,
             left_out: BTreeSet::new(),
             is_bootstrapped: scenario.past.is_some(),
             waiters: Vec::new(),
@@ -107,7 +111,8 @@ impl Conditions {
                 if self.has_upgrade {
                     *bytes = self.translate([from, to], bytes);
                 }
-                let is_inspected = self.trace || self.trap.is_some() || !self.is_bootstrapped;
+                let is_inspected =
+                    self.trace || self.trap.is_some() || self.activity.is_some() || !self.is_bootstrapped;
                 (
                     *link,
                     is_inspected && self.inspect(from, to, bytes)
@@ -147,6 +152,9 @@ impl Conditions {
         let messages = read_frame(frame).unwrap_or_default();
         for message in &messages {
             self.follow_bootstrap(message);
+            if let Some(activity) = &mut self.activity {
+                activity.record_message(self.clock.micros(), from, message);
+            }
             if self.trace {
                 println!("{:>9} {from} -> {to} {message:?}", self.clock.micros());
             }

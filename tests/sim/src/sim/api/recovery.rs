@@ -31,8 +31,9 @@ impl Run {
             20..70 => self.check_writes_beside_ends().await?,
             _ => {}
         }
-        self.clock.sleep_micros(SETTLING).await;
+        let was_quiet = self.settle().await;
         self.time_operations(node, &self.used_targets()).await?;
+        self.check_quiet(was_quiet).await?;
         if episode < 2 {
             self.clock.sleep_micros(GRACE_SETTLING).await;
             self.rolling_restart(node).await?;

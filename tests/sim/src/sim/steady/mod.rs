@@ -18,6 +18,7 @@ use futures::StreamExt;
 use paxoskv_core::{Cluster, Timer};
 
 use super::Report;
+use super::quiet::{Activity, LONG, Rosters};
 use super::rates::Measurements;
 use super::times::{SETTLING, Times};
 use fleet::{Fleet, SPARE};
@@ -91,6 +92,7 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
     }
     let measurements = compare(&periods[(periods.len() - 1) / 2], &periods[periods.len() - 1])
         .and_then(|()| measure_times(&mut fleet, &nodes, seed))
+        .and_then(|measurements| check_quiet(&mut fleet, &nodes).map(|()| measurements))
         .map_err(|what| format!("{what}\nplan: {fault:?} at seat {seat}"))?;
     let (steps, seconds, paths) =
         (fleet.world.steps, fleet.world.timer.now().as_secs(), super::paths::Taken::default());
@@ -113,6 +115,26 @@ fn measure_times(fleet: &mut Fleet, nodes: &[Cluster], seed: u64) -> Result<Meas
     let mut measurements = Measurements::default();
     time_work(fleet, nodes)?.compare(&time_work(&mut new, &new_nodes)?, true, &mut measurements);
     Ok(measurements)
+}
+
+/// Watchers stay, and a seat may be down, so this counts reads and proposals instead of messages.
+fn check_quiet(fleet: &mut Fleet, nodes: &[Cluster]) -> Result<(), String> {
+    let work = || -> u64 {
+        nodes
+            .iter()
+            .map(Cluster::counters)
+            .map(|done| done.quorum_reads + done.ballots + done.proposed_at_home)
+            .sum()
+    };
+    let mut activity = Activity::new(fleet.world.timer.micros(), Rosters::Settle);
+    while activity.time_left(fleet.world.timer.micros(), LONG)?.is_some() {
+        let before = work();
+        fleet.pass(SECOND);
+        if work() > before {
+            activity.record_work(fleet.world.timer.micros());
+        }
+    }
+    Ok(())
 }
 
 fn time_work(fleet: &mut Fleet, nodes: &[Cluster]) -> Result<Times, String> {

@@ -85,6 +85,7 @@ impl World {
                     self.plan.swarm.aimed_crash.is_some_and(|aim| aim.0 == Class::of(message));
             }
         }
+        self.record_activity(from, &messages);
         if self.has_hedged {
             messages.iter().for_each(|message| self.paths.record_hedge(message));
         }

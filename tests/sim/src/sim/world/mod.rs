@@ -4,6 +4,7 @@ mod backups;
 mod clients;
 mod faults;
 mod history;
+mod idle;
 mod links;
 mod lister;
 mod owners;
@@ -29,6 +30,7 @@ use super::disk::Disk;
 use super::oracle::Oracle;
 use super::paths::Taken;
 use super::plan::Plan;
+use super::quiet::Activity;
 use backups::Backups;
 use history::{Clients, LOCK};
 use links::{Held, Link};
@@ -148,6 +150,8 @@ pub(super) struct World {
     watchers: Vec<Watcher>,
     lister: Lister,
     stopwatch: Stopwatch,
+    /// Present while the cluster is expected to go quiet.
+    activity: Option<Activity>,
     /// The change of the roster that is under way.
     change: Option<Change>,
     /// Whether to print what happens.
@@ -174,6 +178,7 @@ impl World {
             watchers: Vec::new(),
             lister: Lister::default(),
             stopwatch: Stopwatch::default(),
+            activity: None,
             change: None,
             rules: plan.swarm.max_waiting.map_or(rules, |bytes| rules.with_max_waiting(bytes)),
             now: 0,
@@ -423,7 +428,10 @@ impl World {
 
     fn output(&mut self, host: usize, output: Output) -> Result<(), String> {
         match output {
-            Output::Persist(batch) => self.persist(host, batch),
+            Output::Persist(batch) => {
+                self.record_batch(&batch);
+                self.persist(host, batch);
+            }
             Output::Send { link, frame } => self.send(host, link, frame)?,
             Output::Close { link, .. } => self.close(host, link),
             Output::Reply { call, outcome } if self.stopwatch.awaits(call) => {

@@ -49,7 +49,9 @@ impl World {
             world.lingering_lease().or_else(|| world.lagging_watcher()).or_else(|| world.lagging_seat())
         })?;
         self.check_history()?;
-        let measurements = self.measure_times(idle_since)?;
+        let was_quiet = self.settle(idle_since)?;
+        let measurements = self.measure_times()?;
+        self.check_quiet(was_quiet)?;
         Ok(Report {
             digest: self.digest,
             steps: self.steps,

@@ -64,8 +64,7 @@ fn new_times(plan: &Plan, seats: u8) -> Result<&'static Times, String> {
 impl World {
     /// Times the operations at any host: on the lock, on two of the schedule's keys, and on an unused one, since the
     /// others may be write-once.
-    pub(super) fn measure_times(&mut self, idle_since: Micros) -> Result<Measurements, String> {
-        self.run_until(idle_since + SETTLING)?;
+    pub(super) fn measure_times(&mut self) -> Result<Measurements, String> {
         // Of two stores that were given one seat, one is turned away for good.
         let votes =
             |host: usize| self.has_quorum(host) && self.hosts[host].node.as_ref().is_some_and(Replica::votes);
