@@ -253,6 +253,7 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
         ("older seats", Message::OlderSeats { stores: vec![StoreId([4; 16])] }),
         ("quotas", Message::Quotas { quotas: vec![Quota { claim, bytes: 9 }], size: 7 }),
         ("response store full", fail(Error::StoreFull { size: 7, quota: 9 })),
+        ("held", Message::Held { number: 9 }),
         ("probe", Message::Probe {}),
         ("copy age", Message::CopyAge { age: 9 }),
         ("isolated", Message::Isolated {}),

@@ -377,6 +377,11 @@ pub enum Message {
         /// The request's number.
         number: u64,
     },
+    /// Tells an observer that its request waits in a key's queue, so that it stays at this seat. Since version 11.
+    Held {
+        /// The request's number.
+        number: u64,
+    },
     /// Answers a [`Request`](Self::Request).
     Response {
         /// The request's number.

@@ -50,6 +50,7 @@ wire_enum!(Message, "a message" {
     30 => Request { number, op, patience },
     31 => Cancel { number },
     32 => Response { number, outcome },
+    250 => Held { number },
     60 => SwapsEnabled {},
     61 => PrepareRevision { query, register, ballot, base },
     62 => DecidedRevision { register, revision, ballot, in_force },

@@ -11,6 +11,9 @@ pub(crate) const HAS_LIMITS: u32 = 10;
 /// The first protocol version with `Message::Paths`.
 pub(crate) const HAS_PATHS: u32 = 10;
 
+/// The first protocol version with `Message::Held`.
+pub(crate) const HAS_HELD: u32 = 11;
+
 /// The first protocol version with `Message::Runs` and `Message::RelayedWaiting`. Two older copies of a store can pass
 /// for one process.
 pub(crate) const HAS_RUNS: u32 = 10;

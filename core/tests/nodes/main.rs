@@ -38,6 +38,7 @@ mod sliding;
 mod sliding_quota;
 #[cfg(not(target_family = "wasm"))]
 mod sliding_rivals;
+mod slow_writers;
 mod survey;
 mod swaps;
 mod timeouts;

@@ -40,7 +40,7 @@ fn first_version(message: &Message) -> u32 {
         | Message::CopyAge { .. }
         | Message::Runs { .. }
         | Message::RelayedWaiting { .. } => 10,
-        Message::Challenge { .. } | Message::Copied { .. } => 11,
+        Message::Challenge { .. } | Message::Copied { .. } | Message::Held { .. } => 11,
         _ => OLDEST_PROTOCOL,
     }
 }

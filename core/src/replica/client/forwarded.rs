@@ -41,6 +41,8 @@ pub(super) struct Call {
     pub(super) pauses: u8,
     /// When the latest request was sent.
     pub(super) since: Duration,
+    /// The same, or when its seat last reported that it waits in a queue.
+    pub(super) silent_since: Duration,
     pub(super) created: Duration,
     /// How long this process has been paused since then.
     pub(super) asleep: Duration,
@@ -69,6 +71,7 @@ impl Call {
             pauses: 0,
             is_void: false,
             since: cx.now,
+            silent_since: cx.now,
             created: cx.now,
             asleep: Duration::ZERO,
             hedges: 0,

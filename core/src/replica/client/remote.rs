@@ -5,7 +5,8 @@
 //! another client's entry, and must not then write to a later generation.
 //!
 //! The next seat is asked, under a new request number, if one is slow or has not responded in 2 s. That timeout grows
-//! with each seat. Only the response to the latest request is accepted.
+//! with each seat, and restarts whenever the seat reports that its queue holds the request. Only the response to the
+//! latest request is accepted.
 
 use std::time::Duration;
 
@@ -204,7 +205,7 @@ impl Remote {
             return self.finish(cx, id, Outcome::Failed { error: Error::Unsupported { why } });
         };
         call.next_seat = call.next_seat.wrapping_add(1);
-        (call.link, call.since) = (Some(link), cx.now);
+        (call.link, call.since, call.silent_since) = (Some(link), cx.now, cx.now);
         call.schedule_probe(cx);
         let left = call.deadline.map(|at| at.saturating_sub(cx.now));
         let mut timeout = seat_timeout(&call.op, call.timeouts);
@@ -322,7 +323,7 @@ impl Remote {
     pub(crate) fn ask_another(&mut self, cx: &mut Context, electorate: &Electorate, id: CallId) {
         if let Some(call) = self.calls.get_mut(&id) {
             if let Some(at) =
-                call.link.and_then(|_| cx.postponed(call.since, seat_paces(&call.op, call.timeouts)))
+                call.link.and_then(|_| cx.postponed(call.silent_since, seat_paces(&call.op, call.timeouts)))
             {
                 return cx.timers.set(at, Timer::TryAnotherSeat(id));
             }
@@ -331,6 +332,19 @@ impl Remote {
             }
             call.record_timeout(cx);
             self.send_to_next_seat(cx, electorate, id);
+        }
+    }
+
+    /// Restarts the timeout of a request that waits in its seat's queue. At another seat it would count as a retry,
+    /// whose outcome is unknown if the entry ends.
+    pub(crate) fn handle_held(&mut self, cx: &mut Context, link: LinkId, number: u64) {
+        if let Some(id) = self.by_number.get(&number).copied()
+            && let Some(call) = self.calls.get_mut(&id).filter(|call| call.link == Some(link))
+        {
+            call.silent_since = cx.now;
+            cx.timers.set(cx.after(seat_timeout(&call.op, call.timeouts)), Timer::TryAnotherSeat(id));
+            // A long turn at one key must not delay the retries for others.
+            self.window.remove(id);
         }
     }
 

@@ -34,6 +34,7 @@ impl Replica {
                 }
             }
             Event::Answer(origin, outcome) => self.requests.answer(cx, origin, outcome),
+            Event::Held(link, number) => self.report_held(link, number),
             Event::BackupWanted(origin) => self.backups.request(origin),
             Event::Learned(slot, generation) => self.handle_learned(slot, generation),
             Event::Accepted(leases) => {

@@ -178,6 +178,7 @@ impl Replica {
                 self.requests.cancel(cx, &mut self.registers, &mut self.watches, origin);
                 self.mailboxes.cancel(cx, origin);
             }
+            Message::Held { number } => self.remote.handle_held(cx, link, number),
             Message::Response { number, outcome } => self.handle_response(link, number, outcome),
             Message::Part { of, length, at, bytes } => {
                 self.handle_part(link, PartHeader { of, length, at }, &bytes)

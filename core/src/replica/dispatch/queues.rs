@@ -7,6 +7,7 @@ use crate::replica::Replica;
 use crate::replica::runtime::Slot;
 use crate::transport::LinkId;
 use crate::types::{Register, Seat};
+use crate::wire::versions::HAS_HELD;
 use crate::wire::{Announcement, Message};
 
 impl Replica {
@@ -26,6 +27,12 @@ impl Replica {
             _ => {}
         }
         self.registers.handle_announcement(&mut self.cx, electorate, (from, link), id, news);
+    }
+
+    pub(super) fn report_held(&mut self, link: LinkId, number: u64) {
+        if self.peers.speaks(link, HAS_HELD) {
+            self.cx.outbox.send(&[link], &Message::Held { number });
+        }
     }
 
     /// The seats that wait for a decision, but have no link to its proposer. Call this before learning it, while an

@@ -6,7 +6,7 @@ use super::swap::Fate;
 use super::table::{KeyRecord, Records};
 use crate::replica::peers::Electorate;
 use crate::replica::policy::queue::{KeyState, Occupancy, Place, Queues, Request, Standing, Wish};
-use crate::replica::runtime::{Context, Origin};
+use crate::replica::runtime::{Context, Event, Origin};
 use crate::types::{Entry, KeyId, KeyVersion};
 use crate::wire::SwapKind;
 
@@ -31,6 +31,18 @@ pub(super) fn review(
             attempt.line.review(cx, electorate, queues, key, &mut attempt.pending).into_iter().flatten()
         {
             cx.outbox.send(electorate.voter_links(), &news.about(record.id()));
+        }
+        if attempt.line.take_notice(cx) && electorate.may_vote() {
+            report_held(cx, &attempt.pending);
+        }
+    }
+}
+
+/// Keeps observers from taking the wait for a failure of this seat. They already expect a lock request to wait.
+fn report_held(cx: &mut Context, requests: &[Pending]) {
+    for request in requests.iter().filter(|request| request.place.is_held() && !request.waits()) {
+        if let Origin::Observer(link, number) = request.origin {
+            cx.emit(Event::Held(link, number));
         }
     }
 }

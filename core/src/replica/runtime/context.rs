@@ -50,6 +50,8 @@ pub(crate) enum Event {
     ToSelf(Message),
     /// A request has finished.
     Answer(Origin, Outcome),
+    /// An observer's request with this number still waits in a queue.
+    Held(LinkId, u64),
     /// A client has requested a new backup.
     BackupWanted(Origin),
     /// A key's entry of that generation was learned.

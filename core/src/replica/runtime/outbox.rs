@@ -378,6 +378,7 @@ fn depends_on_store(message: &Message) -> bool {
         | Message::Paths { .. }
         | Message::Contended { .. }
         | Message::Queued { .. }
+        | Message::Held { .. }
         | Message::Accept { .. }
         | Message::ShareVote { .. }
         | Message::Read { .. }

@@ -73,6 +73,7 @@ fn links() -> impl Strategy<Value = Message> {
         Just(Message::Goodbye {}),
         Just(Message::Copying {}),
         Just(Message::Probe {}),
+        number().prop_map(|number| Message::Held { number }),
         Just(Message::Isolated {}),
         number().prop_map(|age| Message::CopyAge { age }),
         Just(Message::Receiving {}),

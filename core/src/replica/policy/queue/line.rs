@@ -18,6 +18,9 @@ const MAX_MOVES: u8 = 2;
 /// The lowest bits of an arrival's time are its seat, so no two seats give out the same time.
 const SEAT_BITS: u32 = 8;
 
+/// How often observers are told that their requests are held. They leave a seat after four times as long.
+const NOTICE_INTERVAL: Duration = Duration::from_millis(500);
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Line {
@@ -31,6 +34,10 @@ pub(crate) struct Line {
     yielded_at: Option<Duration>,
     /// When the wait of the held requests ends, at the latest.
     until: Option<Duration>,
+    /// When observers are next told that their requests are held.
+    notice_at: Option<Duration>,
+    /// Whether the key has changed since they were last told.
+    has_advanced: bool,
     turn: Option<Box<Turn>>,
     /// The turn that an observer has used for a swap which has yet to win.
     used_turn: Option<Box<Turn>>,
@@ -81,6 +88,18 @@ impl Line {
         self.turn.is_some()
     }
 
+    /// Whether to tell observers now that their requests are held. A line that neither advances nor waits for a
+    /// limited time may be stuck, and its requests should then try another seat.
+    pub(crate) fn take_notice(&mut self, cx: &Context) -> bool {
+        let next = cx.after(NOTICE_INTERVAL);
+        let is_due =
+            *self.notice_at.get_or_insert(next) <= cx.now && (self.has_advanced || self.until.is_some());
+        if is_due {
+            (self.notice_at, self.has_advanced) = (Some(next), false);
+        }
+        is_due && !cx.probes.is_isolated()
+    }
+
     /// The place that the other seats were last told of.
     pub(crate) fn announcement(&self, cx: &Context) -> Option<Announcement> {
         match *self.announced.as_deref()? {
@@ -122,7 +141,12 @@ impl Line {
             if request.place().arrival.is_none() {
                 self.resume(cx, queues, key, wish, request);
             }
-            let place = request.place();
+            let place = request.place_mut();
+            if matches!(wish, Wish::Swap { kind: SwapKind::Plain, standing: Standing::Replaced, .. })
+                && place.tries.gives_way()
+            {
+                place.arrival = None;
+            }
             is_busy |= wish.is_queued_swap(place.tries) && (wish.has_lost() || place.arrival.is_some());
             needs_place |= wish.needs_place();
         }
@@ -140,7 +164,7 @@ impl Line {
     /// Follows the key to its current version, and ends a turn that is used up.
     fn follow(&mut self, cx: &Context, queues: &mut Queues, key: KeyState<'_>) {
         if let Some(before) = self.version.replace(key.version).filter(|before| *before != key.version) {
-            self.yielded_at = None;
+            (self.yielded_at, self.has_advanced) = (None, true);
             self.moves = self.moves.saturating_add((before.generation != key.version.generation).into());
         }
         let created_by = key.learned.map(|entry| entry.request);
@@ -170,6 +194,8 @@ impl Line {
                     turn.place = SwapPlace::new(turn.place.arrival, id, place.tries, Duration::ZERO);
                     turn.origin = origin;
                     self.used_turn = link.and(Some(turn));
+                } else {
+                    place.tries.renew_turn();
                 }
                 // An observer that has moved to this seat keeps its place.
                 if let Some(time) = queues.rivals.take_place(cx, key.id, id) {
@@ -222,7 +248,7 @@ impl Line {
         }
         // The pace may recover before then, and shorten the wait.
         let until = self.until.max(self.turn.as_ref().map(|turn| turn.end(cx)));
-        self.until = until.map(|until| until.min(cx.after(cx.settings.retry_after)));
+        self.until = until.map(|until| until.min(cx.after(cx.settings.retry_after.min(NOTICE_INTERVAL))));
         debug_assert!(
             self.until.is_some()
                 || requests.iter().any(|request| !request.place().is_held)

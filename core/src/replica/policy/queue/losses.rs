@@ -13,8 +13,8 @@ use crate::wire::{Arrival, SwapKind};
 /// A plain swap counts as a retry if it follows the loss within this time.
 const RETRY_WITHIN: Duration = Duration::from_secs(2);
 
-/// The limit for one that has not read the key again, and on its turn. A client that only swaps now and then must not
-/// make the others time out.
+/// The limit for one that has not read the key again, and on its consecutive turns. A client that only swaps now and
+/// then must not make the others time out.
 const COMPUTE_WITHIN: Duration = Duration::from_secs(5);
 
 /// The same for the function of an update.
@@ -39,6 +39,10 @@ pub(super) struct Tries {
     took: [u32; 2],
     /// Whether the last try has been sent a second time.
     is_repeated: bool,
+    /// How long a loop of plain swaps has had the turn without a break, in milliseconds.
+    spent: u32,
+    /// Whether it went to the back of the queue when its turn last ran short.
+    has_given_way: bool,
 }
 
 impl Tries {
@@ -56,13 +60,33 @@ impl Tries {
         Duration::from_millis(self.took[0].into())
     }
 
+    /// Gives the next turn its full length.
+    pub(super) fn renew_turn(&mut self) {
+        self.spent = 0;
+    }
+
+    fn turn_left(self) -> Duration {
+        COMPUTE_WITHIN.saturating_sub(Duration::from_millis(self.spent.into()))
+    }
+
+    /// Decides whether a plain swap that has lost goes to the back of the queue, because another try does not fit into
+    /// its turn. It never does so twice in a row: a waiter that this seat hears of late could spoil each new turn.
+    pub(super) fn gives_way(&mut self) -> bool {
+        if self.spent == 0 || self.last_took() < self.turn_left() {
+            return false;
+        }
+        self.renew_turn();
+        self.has_given_way = !self.has_given_way;
+        self.has_given_way
+    }
+
     /// The time that its client gets for its own work, during a turn.
     pub(super) fn allowance(self, kind: SwapKind) -> Duration {
         let [last, before] = self.took.map(|took| Duration::from_millis(took.into()));
         let needed = 2 * last.min(before.max(UNCONFIRMED));
         match kind {
             // Its client may have given up, and come back with other work.
-            SwapKind::Plain => (2 * last.min(before)).min(COMPUTE_WITHIN),
+            SwapKind::Plain => (2 * last.min(before)).min(self.turn_left()),
             SwapKind::Keepalive => needed.max(KEEPALIVE),
             SwapKind::Update | SwapKind::Set { .. } => needed,
         }
@@ -112,12 +136,15 @@ impl Losses {
         expected: KeyVersion,
     ) -> Option<(Arrival, Tries)> {
         let loss = self.0.remove(&swap.first_of_lane()).filter(|loss| loss.key == *key)?;
-        let Tries { lost, took, is_repeated } = loss.tries;
+        let Tries { lost, took, is_repeated, spent, .. } = loss.tries;
+        let time = cx.now.saturating_sub(loss.at);
+        let time_ms = u32::try_from(time.as_millis()).ok()?;
+        let spent = if loss.kind == SwapKind::Plain { spent.saturating_add(time_ms) } else { 0 };
         if swap <= loss.swap {
             // A swap whose ID the caller chose confirms its loss with one repeat. More would keep the turn for ever.
-            let is_prompt = cx.now.saturating_sub(loss.at) < RETRY_WITHIN.saturating_add(round_trips(cx));
+            let is_prompt = time < RETRY_WITHIN.saturating_add(round_trips(cx));
             let confirms = swap == loss.swap && kind == SwapKind::Plain && is_prompt && !is_repeated;
-            return confirms.then_some((loss.arrival, Tries { is_repeated: true, ..loss.tries }));
+            return confirms.then_some((loss.arrival, Tries { is_repeated: true, spent, ..loss.tries }));
         }
         if kind == SwapKind::Keepalive {
             return (loss.swap.next() == swap).then_some((loss.arrival, loss.tries));
@@ -133,10 +160,9 @@ impl Losses {
             _ if loss.swap.next() != swap => RETRY_WITHIN,
             _ => DAY,
         };
-        let time = cx.now.saturating_sub(loss.at);
-        let took = [u32::try_from(time.as_millis()).ok()?, took[0]];
+        let (lost, took) = (lost.saturating_add(1), [time_ms, took[0]]);
         (time < limit.saturating_add(round_trips(cx)))
-            .then_some((loss.arrival, Tries { lost: lost.saturating_add(1), took, is_repeated: false }))
+            .then_some((loss.arrival, Tries { lost, took, is_repeated: false, spent, ..loss.tries }))
     }
 }
 
