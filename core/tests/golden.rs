@@ -364,6 +364,15 @@ fn retention_messages() -> Vec<(&'static str, Message)> {
     ]
 }
 
+fn timer_messages() -> Vec<(&'static str, Message)> {
+    let session = SessionId { incarnation: Incarnation { node: NodeId([1; 16]), boot: 0 }, n: 3 };
+    let timers = vec![paxoskv_core::wire::TtlTimer { session, revision: 5, at: 9 }];
+    vec![
+        ("ask timers", Message::AskTimers { after: Some(session) }),
+        ("timers", Message::Timers { clock: 7, timers }),
+    ]
+}
+
 fn listing_messages() -> Vec<(&'static str, Message)> {
     let query = QueryId { opening: Opening(3), number: 4 };
     let synced = Incarnation { node: NodeId([1; 16]), boot: 2 };
@@ -393,6 +402,7 @@ fn each_message_has_its_bytes() {
         .chain(&digest_messages())
         .chain(&limit_messages())
         .chain(&scan_messages())
+        .chain(&timer_messages())
         .chain(&listing_messages())
         .map(|(name, message)| format!("{name}: {}\n", hex(&write_frame(std::slice::from_ref(message)))))
         .collect();

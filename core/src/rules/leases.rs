@@ -126,6 +126,10 @@ super::group::group! { $ leases:
     expire_by_swap: ExpireBySwap,
     /// Time in which a seat was paused or had no quorum does not count towards a TTL.
     restart_ttl_timers: RestartTtlTimers,
+    /// A timer from the store or from another seat applies only to the revision for which it was started.
+    ///
+    /// Counterexample: a seat that has missed a renewal passes on its timer, and the session expires by the old time.
+    timers_match_revisions: TimersMatchRevisions,
     /// A holder counts its TTL from when it sent the renewal, not from the reply.
     ttl_from_sending: TtlFromSending,
     /// A renewal that loses relies on a rival's only if that was chosen after it began.

@@ -2,7 +2,9 @@
 
 use super::hello::Claim;
 use crate::codec::wire_struct;
-use crate::types::{Ballot, Ended, Entry, Epoch, Generation, KeyId, Lease, Register, SwapId, Value, page_of};
+use crate::types::{
+    Ballot, Ended, Entry, Epoch, Generation, KeyId, Lease, Register, SessionId, SwapId, Value, page_of,
+};
 
 /// When a request reached its seat. Requests get a vacant key in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -14,6 +16,19 @@ pub struct Arrival {
 }
 
 wire_struct!(Arrival { before, time });
+
+/// When a seat would expire a TTL session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TtlTimer {
+    /// The session.
+    pub session: SessionId,
+    /// The revision of the session's state. The timer is valid for no other.
+    pub revision: u64,
+    /// The time of the expiry, in milliseconds on that seat's TTL clock.
+    pub at: u64,
+}
+
+wire_struct!(TtlTimer { session, revision, at });
 
 /// A decided register, as listed in a [`RevisedPage`](super::Message::RevisedPage).
 #[derive(Clone, Debug, PartialEq, Eq)]

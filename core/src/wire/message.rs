@@ -1,7 +1,8 @@
 //! The protocol's messages: link management, Paxos, catch-up, failure detection and client requests.
 
 use super::{
-    Arrival, Claim, Decision, DigestPage, EndedLeases, Hello, Op, Outcome, Quota, Reported, Terms, Undecided,
+    Arrival, Claim, Decision, DigestPage, EndedLeases, Hello, Op, Outcome, Quota, Reported, Terms, TtlTimer,
+    Undecided,
 };
 use crate::paxos::{AcceptorState, QueryId};
 use crate::types::{
@@ -395,6 +396,18 @@ pub enum Message {
     OlderSeats {
         /// The stores that were last seen with a release without swaps.
         stores: Vec<StoreId>,
+    },
+    /// Requests a page of a seat's timers of TTL sessions. Since version 11.
+    AskTimers {
+        /// Only sessions after this one.
+        after: Option<SessionId>,
+    },
+    /// The reply to `AskTimers`.
+    Timers {
+        /// The reading of the sender's TTL clock, in milliseconds.
+        clock: u64,
+        /// In the order of their sessions. The last page is empty.
+        timers: Vec<TtlTimer>,
     },
     /// Precedes the reply to a `Pull` in a room, so that a recovery can report the age of its data. Since version 10.
     CopyAge {

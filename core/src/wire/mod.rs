@@ -22,7 +22,9 @@ pub(crate) use flags::Horizons;
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
 pub use hello::{Claim, Conflict, Hello, Run};
-pub use items::{Arrival, Decision, Digest, DigestPage, EndedLeases, Quota, Reported, Terms, Undecided};
+pub use items::{
+    Arrival, Decision, Digest, DigestPage, EndedLeases, Quota, Reported, Terms, TtlTimer, Undecided,
+};
 pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub use report::Report;

@@ -73,6 +73,8 @@ wire_enum!(Message, "a message" {
     220 => Limits { limits },
     221 => Paths { direct, relayed },
     230 => CopyAge { age },
+    245 => AskTimers { after },
+    246 => Timers { clock, timers },
     140 => Compare { pass, after, upto },
     141 => Digests { page },
     190 => ShareVote { register, to },

@@ -25,6 +25,9 @@ pub(crate) const HAS_CONFLICTS: u32 = 11;
 #[cfg(feature = "rooms")]
 pub(crate) const HAS_COPY_AGE: u32 = 10;
 
+/// The first protocol version with `Message::AskTimers`.
+pub(crate) const HAS_TIMERS: u32 = 11;
+
 /// The first protocol version with `Op::List` and `Message::AskReport`.
 pub(crate) const HAS_LISTINGS: u32 = 10;
 

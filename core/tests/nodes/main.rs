@@ -29,6 +29,7 @@ mod mutations;
 mod numbers;
 mod quota;
 mod recipes;
+mod restarts;
 mod restore;
 #[cfg(not(target_family = "wasm"))]
 mod shared_watches;

@@ -33,6 +33,7 @@ fn oldest_beside(newest: u32) -> u32 {
 
 fn first_version(message: &Message) -> u32 {
     match message {
+        Message::AskTimers { .. } | Message::Timers { .. } => 11,
         Message::AskReport { .. }
         | Message::Report { .. }
         | Message::Limits { .. }

@@ -114,6 +114,7 @@ const BY_STEPS: &[&str] = &[
     "later_revisions_answer",
     "leases_by_revision",
     "restart_ttl_timers",
+    "timers_match_revisions",
     "hedge_at_slow_seats",
     "skip_slow_seats",
     "slow_needs_witnesses",

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::replica::Replica;
-use crate::replica::liveness::extension;
+use crate::replica::liveness::{expiry, extension};
 use crate::replica::peers::Overlap;
 use crate::replica::reconfig::bootstrap;
 use crate::replica::registers::Goal;
@@ -37,6 +37,7 @@ impl Replica {
             Event::Held(link, number) => self.report_held(link, number),
             Event::BackupWanted(origin) => self.backups.request(origin),
             Event::Learned(slot, generation) => self.handle_learned(slot, generation),
+            Event::CaughtUp(link) => self.ask_for_timers(link, None),
             Event::Accepted(leases) => {
                 self.detector.check_owners(cx, electorate, &mut self.registers, &self.watches, &leases);
             }
@@ -92,10 +93,10 @@ impl Replica {
             if stamp.is_tombstone {
                 self.registers.undecided.add_new(cx, slot, stamp.revision, 0);
             } else if let Some(session) = records.id(slot).and_then(SessionId::of_state) {
-                self.expiry.renewed(cx, records, session);
+                expiry::start_timer(cx, &mut self.store.ttl_timers, records, session);
             }
         } else if let Some(session) = records.lease_of_end(slot).and_then(|lease| lease.session()) {
-            self.expiry.record_end(session);
+            self.store.ttl_timers.remove(session);
         }
         let Some(id) = records.id(slot).filter(|id| self.catch_up.is_busy() || Bootstrap::decides_seats(id))
         else {

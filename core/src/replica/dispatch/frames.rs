@@ -232,7 +232,7 @@ impl Replica {
             _ if self.is_gathered(link, message) => true,
             Message::Chosen { .. } => id.is_some_and(Bootstrap::decides_seats),
             // A spare catches up in advance, so that it can vote as soon as it gets a seat.
-            Message::Pull { .. } | Message::Fetch { .. } => true,
+            Message::Pull { .. } | Message::Fetch { .. } | Message::AskTimers { .. } => true,
             _ => false,
         };
         seat.or_else(|| self.peers.claimed_seat_in_cluster(&self.membership, link).filter(|_| needs_no_seat))

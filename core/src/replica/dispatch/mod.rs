@@ -10,6 +10,7 @@
 //! | `queues` | Places in queues, also between seats that have no link |
 //! | `calls` | Client requests |
 //! | `timers` | Expired timers |
+//! | `ttl_timers` | The time that counts towards a TTL, and the timers of other seats |
 //! | `hedging` | Probes, and the requests that wait for slow seats |
 //! | `syncs` | The syncs that listings and prefix watches wait for |
 //! | `health` | Stalled disks, and comparisons with other stores |
@@ -43,6 +44,7 @@ mod stopping;
 mod store_status;
 mod syncs;
 mod timers;
+mod ttl_timers;
 
 #[cfg(feature = "rooms")]
 pub(super) use freshness::Freshness;

@@ -27,7 +27,6 @@ impl Replica {
         let is_new = has_quorum && !self.detector.has_quorum();
         self.detector.set_quorum(&self.cx, has_quorum);
         if is_new {
-            self.expiry.resume(&self.cx);
             self.registers.wake_all();
             self.process_events();
         }

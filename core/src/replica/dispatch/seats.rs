@@ -83,6 +83,8 @@ impl Replica {
                 message @ (Message::Waiting { .. }
                 | Message::RelayedWaiting { .. }
                 | Message::Queued { .. }) => self.handle_announcement(from.seat, link, &message),
+                Message::AskTimers { after } => self.send_timers(link, after),
+                Message::Timers { clock, timers } => self.adopt_timers(link, clock, &timers),
                 message => self.handle_other(link, from, message),
             }
         }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::replica::Replica;
+use crate::replica::liveness::expiry;
 use crate::replica::runtime::{Origin, Timer};
 use crate::settings::Settings;
 
@@ -10,6 +11,11 @@ impl Replica {
     /// Starts the periodic timers at the first input. At later inputs, notices if the process was paused since
     /// `previous`.
     pub(in crate::replica) fn check_clock(&mut self, previous: Duration) {
+        let elapsed = self.cx.now.saturating_sub(previous);
+        let was_paused = was_paused(&self.cx.settings, elapsed);
+        if self.cx.started.is_some() {
+            self.count_towards_ttls(elapsed, was_paused);
+        }
         let cx = &mut self.cx;
         if cx.started.is_none() {
             cx.started = Some(cx.now);
@@ -20,14 +26,13 @@ impl Replica {
             if cx.me.seat.is_some() {
                 cx.timers.set(cx.after(cx.settings.look_every()), Timer::CheckLeases);
             }
-        } else if was_paused(&cx.settings, cx.now.saturating_sub(previous)) {
+        } else if was_paused {
             // Peers only seemed silent, because this process was not listening.
             self.detector.record_resumed(cx);
-            self.expiry.resume(cx);
-            self.peers.discount_pause(cx, cx.now.saturating_sub(previous));
-            self.remote.discount_pause(cx, cx.now.saturating_sub(previous));
-            cx.pace.discount_pause(cx.now.saturating_sub(previous));
-            self.stall.discount_pause(cx.now.saturating_sub(previous));
+            self.peers.discount_pause(cx, elapsed);
+            self.remote.discount_pause(cx, elapsed);
+            cx.pace.discount_pause(elapsed);
+            self.stall.discount_pause(elapsed);
             cx.probes.record_resumed(cx.now);
             self.spare.restart();
         }
@@ -61,10 +66,13 @@ impl Replica {
             Timer::Watches => {} // They are served after every input.
             Timer::CheckLeases => {
                 self.detector.check_all(cx, electorate, &mut self.registers, &self.watches);
-                // A quorum that has just returned counts only once the outage is discounted.
-                if self.detector.has_quorum() {
-                    self.expiry.check(cx, electorate, &mut self.registers, &self.watches);
-                }
+                self.expiry.check(
+                    cx,
+                    electorate,
+                    &mut self.store.ttl_timers,
+                    &mut self.registers,
+                    &self.watches,
+                );
                 self.send_echo(self.cx.settings.look_every());
                 self.compare_stores();
             }
@@ -106,7 +114,7 @@ impl Replica {
         self.snapshots.expire(cx);
         self.sessions.end_episodes(cx);
         self.detector.prune(cx, &self.registers);
-        self.expiry.prune(&self.registers);
+        expiry::prune(&mut self.store.ttl_timers, &self.registers);
         self.registers.expire_places(cx, self.peers.electorate());
         self.registers.relay_ends(cx, self.peers.electorate());
         self.remote.leave_stranded(cx, self.peers.electorate());

@@ -8,6 +8,7 @@
 //! | `syncs` | Learning everything that was chosen before some moment |
 //! | `reports` | The fast path of a sync |
 //! | `retention` | When receipts and the rows of ended sessions expire |
+//! | `ttl_timers` | When each TTL session may expire |
 //! | `digests` | Noticing that another seat has decided differently |
 //! | `stall` | Noticing a disk that hangs |
 //! | `round_zero` | When a restarted seat may skip phase 1 again |
@@ -21,6 +22,7 @@ mod round_zero;
 mod stall;
 mod store;
 mod syncs;
+mod ttl_timers;
 
 pub(crate) use catch_up::CatchUp;
 #[allow(deprecated)]
@@ -31,3 +33,4 @@ pub(crate) use stall::Stall;
 pub(crate) use store::{Expected, Store};
 pub use store::{stored_acceptor, stored_epoch, stored_key};
 pub(crate) use syncs::Syncs;
+pub(crate) use ttl_timers::{TtlTimers, revision_of};

@@ -1,25 +1,27 @@
 //! Expiry of TTL sessions (`docs/internals/protocol.md#ttl-sessions`).
 //!
-//! Each seat measures, on its own steady clock, how long a session's state has had the same revision. It learned that
-//! revision after the client sent the renewal, so it cannot be early.
+//! Each seat measures how long a session's state has had the same revision. It learned that revision after the client
+//! sent the renewal, so it cannot be early. Neither can another seat that adopts its timer.
 
 use std::time::Duration;
 
 use crate::replica::client::Watches;
+use crate::replica::durability::{TtlTimers, revision_of};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Goal, Records, Registers, Swap};
 use crate::replica::runtime::{Context, Origin};
 use crate::settings::millis;
-use crate::sorted::{Gather, Map, Set};
-use crate::types::{Lease, NodeId, RequestId, SessionId, SessionInfo, TTLS};
+use crate::sorted::Gather;
+use crate::types::{Entry, Lease, NodeId, RequestId, SessionId, SessionInfo, TTLS};
+use crate::wire::TtlTimer;
 
-/// How much longer other seats wait than the key's home seat, so that normally only one seat proposes.
-const STAGGER: Duration = Duration::from_millis(300);
+/// How many milliseconds longer other seats wait than the key's home seat, so that normally only one seat proposes.
+const STAGGER: u64 = 300;
 
 /// How often a review starts. It finds the sessions without a timer, such as those that have no state.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The most sessions with attached keys that one check reviews, and the most timers that it visits.
+/// The most sessions with attached keys that one check reviews, and the most timers that are pruned at once.
 const REVIEW_STEP: usize = 8_192;
 
 /// The most sessions that one check starts to expire, so that renewals of the others do not wait long.
@@ -28,117 +30,49 @@ const MAX_AT_ONCE: usize = 2_500;
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Expiry {
-    /// The timer of each session's latest learned revision.
-    due: Map<SessionId, Due>,
-    /// The same sessions by [`Due::at`], in milliseconds.
-    queue: Set<(u64, Lease)>,
-    /// The sum of all discounted outages, and the end of the last.
-    outages: Duration,
-    resumed: Duration,
     /// Where the review in progress continues.
     review_from: Option<Lease>,
     next_review: Duration,
-    /// When this seat last ran with a quorum.
-    checked: Duration,
-}
-
-#[derive(Clone, Copy)]
-struct Due {
-    /// The earliest expiry. Later outages are added only then, so that resuming visits no timer.
-    at: Duration,
-    lifetime: Duration,
-    /// The part of [`Expiry::outages`] that `at` allows for.
-    outages: Duration,
 }
 
 impl Expiry {
-    /// Discounts an outage, in which clients may have had no way to renew. Starting each TTL again would keep a session
-    /// alive for ever if every seat stalls once per TTL.
-    pub(crate) fn resume(&mut self, cx: &Context) {
-        let outage = cx.now.saturating_sub(std::mem::replace(&mut self.checked, cx.now));
-        // One check interval counts, or a seat that is paused between any two checks would expire nothing.
-        let outage = outage.saturating_sub(cx.settings.look_every());
-        if cx.rules.restart_ttl_timers() {
-            (self.outages, self.resumed) = (self.outages.saturating_add(outage), cx.now);
-        }
-    }
-
-    /// Restarts the timer of a session whose state has a new revision.
-    pub(crate) fn renewed(&mut self, cx: &Context, records: &Records, session: SessionId) {
-        if !records.has_ended(&session.lease()) {
-            let lifetime = lifetime(cx, records, session);
-            self.set(session, cx.after(lifetime), lifetime);
-        }
-    }
-
-    fn set(&mut self, session: SessionId, at: Duration, lifetime: Duration) {
-        self.record_end(session);
-        self.due.insert(session, Due { at, lifetime, outages: self.outages });
-        self.queue.insert((millis(at), session.lease()));
-    }
-
-    pub(crate) fn record_end(&mut self, session: SessionId) {
-        if let Some(due) = self.due.remove(&session) {
-            self.queue.remove(&(millis(due.at), session.lease()));
-        }
-    }
-
-    /// Drops the timers of ended sessions once they are the majority. An end that arrives as a mere bit leaves one.
-    pub(crate) fn prune(&mut self, registers: &Registers) {
-        if self.due.len() > 2 * registers.table.leases.len() {
-            let ended = self.due.keys().filter(|session| registers.records().has_ended(&session.lease()));
-            ended
-                .take(REVIEW_STEP)
-                .copied()
-                .gather()
-                .into_iter()
-                .for_each(|session| self.record_end(session));
-        }
-    }
-
     /// Starts to expire the sessions that are due.
     pub(crate) fn check(
         &mut self,
         cx: &mut Context,
         electorate: &Electorate,
+        timers: &mut TtlTimers,
         registers: &mut Registers,
         watches: &Watches,
     ) {
         if !electorate.may_vote() || !electorate.has_quorum() {
             return;
         }
-        self.checked = cx.now;
-        self.review(cx, registers, watches);
-        for session in self.take_due(cx.now) {
-            expire(cx, registers, session);
-        }
-    }
-
-    fn take_due(&mut self, now: Duration) -> Vec<SessionId> {
-        let first = self.queue.iter().take(REVIEW_STEP).take_while(|(at, _)| *at <= millis(now));
-        let mut expired = Vec::new();
-        for session in first.filter_map(|(_, lease)| lease.session()).gather() {
-            let Some(&Due { at, lifetime, outages }) = self.due.get(&session) else { continue };
-            // A timer that started during an outage gets no more than its lifetime after it.
-            let latest = at.max(self.resumed.saturating_add(lifetime));
-            let at = at.saturating_add(self.outages.saturating_sub(outages)).min(latest);
-            if at > now {
-                self.set(session, at, lifetime);
-            } else if expired.len() < MAX_AT_ONCE {
-                self.record_end(session);
-                expired.push(session);
+        self.review(cx, timers, registers, watches);
+        for session in timers.overdue().take(MAX_AT_ONCE).gather() {
+            let revision = revision_of(registers.records(), session);
+            if registers.records().has_ended(&session.lease()) {
+                timers.remove(session);
+            } else if timers.get(session).is_some_and(|due| due.is_for(cx.rules, revision)) {
+                expire(cx, registers, session);
+                match revision {
+                    // The timer stays, or a restart that interrupts the swap would start the TTL again.
+                    Some(_) => timers.set(session, revision, timers.after(millis(REVIEW_INTERVAL))),
+                    None => timers.remove(session),
+                }
+            } else {
+                start_timer(cx, timers, registers.records(), session);
             }
         }
-        expired
     }
 
-    fn review(&mut self, cx: &Context, registers: &Registers, watches: &Watches) {
+    fn review(&mut self, cx: &Context, timers: &mut TtlTimers, registers: &Registers, watches: &Watches) {
         if self.review_from.is_none() && cx.now >= self.next_review {
             self.next_review = cx.after(REVIEW_INTERVAL);
             self.review_from = Some(Lease::Session { node: NodeId([0; 16]), boot: 0, n: 0 });
             for owner in watches.monitored_incarnations() {
                 for lease in watches.monitored_sessions(owner) {
-                    self.ensure_timer(cx, registers.records(), &lease);
+                    ensure_timer(cx, timers, registers.records(), &lease);
                 }
             }
         }
@@ -149,30 +83,58 @@ impl Expiry {
                 self.review_from = Some(lease.clone());
                 break;
             }
-            self.ensure_timer(cx, registers.records(), lease);
-        }
-    }
-
-    fn ensure_timer(&mut self, cx: &Context, records: &Records, lease: &Lease) {
-        if let Some(session) = lease.session().filter(|it| it.has_ttl() && !self.due.contains_key(it)) {
-            self.renewed(cx, records, session);
+            ensure_timer(cx, timers, registers.records(), lease);
         }
     }
 }
 
-/// How long this seat lets a session's current revision last.
-fn lifetime(cx: &Context, records: &Records, session: SessionId) -> Duration {
+/// Gives the current revision of a session's state its whole TTL.
+pub(crate) fn start_timer(cx: &Context, timers: &mut TtlTimers, records: &Records, session: SessionId) {
+    if records.has_ended(&session.lease()) {
+        return;
+    }
     let record = records.by_id(&session.state_key());
     let state = record.and_then(|record| record.held().newest_learned());
     let ttl = state.map_or(*TTLS.start(), |state| SessionInfo::of(state).ttl);
     let is_home = record.is_some_and(|record| Some(records.home(record)) == cx.me.seat);
-    ttl + SessionInfo::margin(ttl) + if is_home { Duration::ZERO } else { STAGGER }
+    // One more millisecond rounds the margin up.
+    let lifetime = millis(ttl + SessionInfo::margin(ttl)) + if is_home { 1 } else { STAGGER };
+    timers.set(session, state.map(Entry::revision), timers.after(lifetime));
+}
+
+fn ensure_timer(cx: &Context, timers: &mut TtlTimers, records: &Records, lease: &Lease) {
+    if let Some(session) =
+        lease.session().filter(|session| session.has_ttl() && timers.get(*session).is_none())
+    {
+        start_timer(cx, timers, records, session);
+    }
+}
+
+/// Adopts another seat's timer if it is earlier. That seat's clock read `clock` when it sent the timer.
+pub(crate) fn adopt(cx: &Context, timers: &mut TtlTimers, records: &Records, clock: u64, theirs: &TtlTimer) {
+    let (session, revision) = (theirs.session, Some(theirs.revision));
+    let at = timers.after(theirs.at.saturating_sub(clock));
+    if timers.get(session).is_none() && revision_of(records, session).is_some() {
+        start_timer(cx, timers, records, session);
+    }
+    // A smaller difference is the stagger, which should stay.
+    let is_earlier = |own: u64| at.saturating_add(2 * STAGGER) < own;
+    if timers.get(session).is_some_and(|own| own.is_for(cx.rules, revision) && is_earlier(own.at)) {
+        timers.set(session, revision, at);
+    }
+}
+
+/// Drops the timers of ended sessions once they are the majority. An end that arrives as a mere bit leaves one.
+pub(crate) fn prune(timers: &mut TtlTimers, registers: &Registers) {
+    if timers.len() > 2 * registers.table.leases.len() {
+        let ended = timers.sessions().filter(|session| registers.records().has_ended(&session.lease()));
+        for session in ended.take(REVIEW_STEP).gather() {
+            timers.remove(session);
+        }
+    }
 }
 
 fn expire(cx: &mut Context, registers: &mut Registers, session: SessionId) {
-    if registers.records().has_ended(&session.lease()) {
-        return;
-    }
     if !cx.rules.expire_by_swap() {
         return registers.propose_end(cx, &session.lease());
     }
@@ -197,24 +159,6 @@ mod tests {
     use crate::types::{Generation, Incarnation};
 
     #[test]
-    fn timers_expire_in_order_and_allow_for_an_outage() {
-        let (mut cx, mut expiry, seconds) = (Context::for_tests(), Expiry::default(), Duration::from_secs);
-        let incarnation = Incarnation { node: NodeId([9; 16]), boot: SessionId::TTL_BOOT };
-        let [after, during, before] = [0, 1, 2].map(|n| SessionId { incarnation, n });
-        for (session, at) in [(before, 10), (during, 10), (during, 25)] {
-            expiry.set(session, seconds(at), seconds(10));
-        }
-        (expiry.checked, cx.now) = (seconds(4).saturating_sub(cx.settings.look_every()), seconds(20));
-        expiry.resume(&cx);
-        expiry.set(after, seconds(32), seconds(10));
-        for (session, at) in [(before, 26), (during, 30), (after, 32)] {
-            assert_eq!(expiry.take_due(seconds(at).saturating_sub(Duration::from_nanos(1))), []);
-            assert_eq!(expiry.take_due(seconds(at)), [session]);
-        }
-        assert!(expiry.due.is_empty() && expiry.queue.is_empty());
-    }
-
-    #[test]
     fn a_review_reaches_all_sessions_in_steps() {
         let (mut cx, mut registers) = (Context::for_tests(), Registers::new("test".into(), 3));
         let incarnation = Incarnation { node: NodeId([9; 16]), boot: SessionId::TTL_BOOT };
@@ -223,10 +167,10 @@ mod tests {
             let entry = session.state_entry(*TTLS.start(), None, RequestId([1; 16]));
             registers.learner(&mut cx).learn(slot, Generation(0), entry);
         }
-        let mut expiry = Expiry::default();
-        for timers in [REVIEW_STEP, REVIEW_STEP + 1] {
-            expiry.review(&cx, &registers, &Watches::default());
-            assert_eq!(expiry.due.len(), timers);
+        let (mut expiry, mut timers) = (Expiry::default(), TtlTimers::default());
+        for count in [REVIEW_STEP, REVIEW_STEP + 1] {
+            expiry.review(&cx, &mut timers, &registers, &Watches::default());
+            assert_eq!(timers.len(), count);
         }
         assert_eq!(expiry.review_from, None);
     }

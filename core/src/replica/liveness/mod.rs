@@ -9,7 +9,7 @@
 //! | `mailboxes` | Messages to sessions |
 //! | `pacing` | Flow control for those messages |
 
-mod expiry;
+pub(crate) mod expiry;
 pub(crate) mod extension;
 pub(crate) mod failure_detector;
 mod mailboxes;

@@ -78,7 +78,7 @@ use replies::ReplyHandler;
 use standbys::Standbys;
 pub(crate) use swap::Swap;
 pub(crate) use sweep::{Sweep, Vacant};
-pub(crate) use table::{Cut, Journal, Records, Row, Table, Writes, last_change_key};
+pub(crate) use table::{Cut, Journal, KEYS_PER_BATCH, Records, Row, Table, Writes, last_change_key};
 pub(crate) use tally::Vote;
 use undecided::UndecidedVotes;
 

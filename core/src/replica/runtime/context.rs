@@ -56,6 +56,8 @@ pub(crate) enum Event {
     BackupWanted(Origin),
     /// A key's entry of that generation was learned.
     Learned(Slot, Generation),
+    /// This store has caught up with a peer for the first time on this link.
+    CaughtUp(LinkId),
     /// An entry with these leases was accepted here.
     Accepted(Vec<Lease>),
     /// A link is down or was closed. Carries the peer's Hello, if there was one, and the start of its silence.

@@ -399,6 +399,8 @@ fn depends_on_store(message: &Message) -> bool {
         | Message::Pull { .. }
         | Message::Compare { .. }
         | Message::Fetch { .. }
+        | Message::AskTimers { .. }
+        | Message::Timers { .. }
         | Message::Heartbeat { .. }
         | Message::RelayedHeartbeat { .. }
         | Message::Left { .. }

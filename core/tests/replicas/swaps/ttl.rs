@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use paxoskv_core::codec::Hex;
 use paxoskv_core::paxos::QueryId;
-use paxoskv_core::wire::{Message, Op, write_frame};
+use paxoskv_core::wire::{Message, Op, TtlTimer, write_frame};
 use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, SessionId};
 
 use super::{SwapSteps, version};
@@ -82,8 +83,60 @@ fn a_session_survives_a_restart_of_all_seats() {
     let mut world = with_session(World::default());
     world.pass(3);
     (1..=3).for_each(|seat| world.start(seat));
+    world.pass(10);
     world.link_all(&[1, 2, 3]);
+    world.pass(1);
+    assert!(world.wins(1, renewal()));
     assert!(lasts(&mut world, 4));
+}
+
+#[test]
+fn ignores_a_peers_timer_of_another_revision() {
+    needs!(TimersMatchRevisions, |world| {
+        let mut world = with_session(world);
+        assert!(world.wins(1, renewal()));
+        let timers = vec![TtlTimer { session: SESSION, revision: 0, at: 0 }];
+        world.frame(3, 1, write_frame(&[Message::Timers { clock: 0, timers }]));
+        lasts(&mut world, 4)
+    });
+}
+
+/// The stored form of a clock that reads 9,000 ms, and of a timer for revision 0 at 10,000 ms.
+fn timer_records() -> [(Vec<u8>, Vec<u8>); 2] {
+    let (node, bytes) = ("09".repeat(16), |hex: &str| Hex::decode(hex).unwrap());
+    [
+        (b"\x69ttl clock".to_vec(), bytes("192328")),
+        (bytes(&format!("840050{node}0000")), bytes(&format!("83828250{node}000000192710"))),
+    ]
+}
+
+fn restart_with_timer_records(world: &mut World) {
+    world.pass_milliseconds(100);
+    world.kill(1);
+    world.disks.get_mut(&1).unwrap().extend(timer_records());
+    world.start(1);
+    world.link_all(&[1, 2, 3]);
+}
+
+#[test]
+fn continues_a_stored_timer_and_then_removes_it() {
+    let mut world = with_session(World::default());
+    restart_with_timer_records(&mut world);
+    assert!(lasts(&mut world, 0));
+    world.pass(6);
+    let [_, (timer, _)] = timer_records();
+    assert!(world.disks.values().all(|disk| !disk.contains_key(&timer)));
+}
+
+/// An earlier release leaves such a record, because it ignores timers.
+#[test]
+fn ignores_a_stored_timer_of_another_revision() {
+    needs!(TimersMatchRevisions, |world| {
+        let mut world = with_session(world);
+        assert!(world.wins(1, renewal()));
+        restart_with_timer_records(&mut world);
+        lasts(&mut world, 3)
+    });
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The messages of listings, scans and syncs.
 
-use paxoskv_core::wire::{Message, Op, Outcome, Reported};
+use paxoskv_core::wire::{Message, Op, Outcome, Reported, TtlTimer};
 use paxoskv_core::{Epoch, SessionId};
 use proptest::arbitrary::any;
 use proptest::collection::vec;
@@ -25,7 +25,14 @@ pub(super) fn messages() -> impl Strategy<Value = Message> {
         .prop_map(|(items, more, synced)| Outcome::List { items, more, synced });
     let arrival = (super::generation(), number())
         .prop_map(|(before, time)| paxoskv_core::wire::Arrival { before, time });
+    let timer = (session(), number(), number()).prop_map(|(session, revision, at)| TtlTimer {
+        session,
+        revision,
+        at,
+    });
     prop_oneof![
+        option::of(session()).prop_map(|after| Message::AskTimers { after }),
+        (number(), vec(timer, 0..4)).prop_map(|(clock, timers)| Message::Timers { clock, timers }),
         (option::of(super::seat()), super::key_id(), option::of(arrival)).prop_map(|(seat, id, oldest)| {
             match seat {
                 Some(seat) => Message::RelayedWaiting { seat, id, oldest },

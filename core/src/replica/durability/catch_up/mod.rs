@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use super::store::Store;
 use crate::replica::registers::{Records, Table};
-use crate::replica::runtime::{Context, Page};
+use crate::replica::runtime::{Context, Event, Page};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Register, StoreId};
@@ -239,7 +239,9 @@ impl CatchUp {
         if pull.more {
             cx.outbox.send(&[link], &Message::Pull { after: pull.upto });
         } else {
-            self.caught_up.insert(pull.store, pull.upto);
+            if self.caught_up.insert(pull.store, pull.upto).is_none() {
+                cx.emit(Event::CaughtUp(link));
+            }
             #[cfg(feature = "rooms")]
             self.check_copy(cx, store);
             self.pulls.remove(&link);

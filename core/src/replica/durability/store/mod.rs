@@ -6,6 +6,7 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use super::retention::Retention;
+use super::ttl_timers::TtlTimers;
 use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
 use crate::random::Random;
 use crate::replica::registers::{Journal, Registers, Row, Writes, last_change_key, rosters};
@@ -26,6 +27,9 @@ const KEY_ID: u8 = 0x82;
 
 /// The first byte of an encoded store ID: the CBOR header of a 16-byte string.
 const STORE_ID: u8 = 0x50;
+
+/// The first byte of a session's encoded lease: the CBOR header of an array of four items.
+const SESSION_LEASE: u8 = 0x84;
 
 /// The extra delay of a write of catch-up cursors alone. They then join the next renewal of a lock with a TTL of 10 s.
 /// Durable Objects pay for each write.
@@ -80,6 +84,7 @@ pub(crate) struct Store {
     /// [`CURSOR_DELAY`] after the oldest unwritten change to `seen`, which joins any earlier write.
     lazy_since: Option<Duration>,
     pub(crate) retention: Retention,
+    pub(crate) ttl_timers: TtlTimers,
 }
 
 impl Store {
@@ -106,6 +111,7 @@ impl Store {
             dirty_seen,
             lazy_since: None,
             retention: Retention::default(),
+            ttl_timers: TtlTimers::default(),
         }
     }
 
@@ -152,10 +158,12 @@ impl Store {
                     let id = decode(&record.key).map_err(damaged)?;
                     store.seen.insert(id, decode(&record.value).map_err(damaged)?);
                 }
+                Some(&SESSION_LEASE) => store.ttl_timers.load_timer(&record.value).map_err(damaged)?,
                 _ => store.load_named(&record, &mut registers)?,
             }
         }
         registers.finish_loading();
+        store.ttl_timers.finish_loading(rules, registers.records());
         store.seat =
             store.meta.find_seat(seat, rosters::seat_given_to(registers.records(), store.meta.store))?;
         // After the bootstrap the rosters determine the number of seats.
@@ -180,6 +188,9 @@ impl Store {
                 registers.fences.load(decode(&record.value).map_err(damaged)?);
             }
             key if *key == Retention::key() => self.retention.load(&record.value).map_err(damaged)?,
+            key if *key == TtlTimers::clock_key() => {
+                self.ttl_timers.load_clock(&record.value).map_err(damaged)?
+            }
             key if *key == last_change_key() => {
                 registers.table.journal.load_last_change(decode(&record.value).map_err(damaged)?);
             }
@@ -291,6 +302,8 @@ impl Store {
         let overdue = |since: Duration| cx.now >= since.saturating_add(cx.settings.lazy_write) || all;
         let waited = self.lazy_since(&registers.table.journal).is_some_and(overdue);
         let write = waited || registers.table.journal.is_urgent() || self.meta_is_dirty;
+        let saves_timers = self.ttl_timers.is_save_due(cx, write, all);
+        let write = write || saves_timers;
         if !write && !assert {
             return None;
         }
@@ -321,6 +334,9 @@ impl Store {
                 puts.push(Record { key: encode(&store), value: encode(&self.seen(store)) });
             }
             self.lazy_since = None;
+        }
+        if saves_timers {
+            self.ttl_timers.save(&mut puts, &mut removes);
         }
         Some(Batch { opening: self.opening, puts, removes })
     }

@@ -173,6 +173,10 @@ impl Leases {
         self.sessions[..=usize::from(includes_ttl)].iter().flat_map(Map::keys)
     }
 
+    pub(crate) fn has_ttl_sessions(&self) -> bool {
+        !self.sessions[kind(SessionId::TTL_BOOT)].is_empty()
+    }
+
     pub(crate) fn is_owner(&self, incarnation: &Incarnation) -> bool {
         self.sessions[kind(incarnation.boot)].contains_key(incarnation)
     }

@@ -13,6 +13,7 @@
 //! | `oracle` | Safety of locks and sessions |
 //! | `progress`, `key_rivals`, `lock_rivals`, `idle`, `restore` | The checks at the end |
 //! | `bystanders` | Holders and waiters, while another seat is replaced or restarts |
+//! | `restarts` | A TTL, while seats keep restarting or are replaced |
 //! | `recovery`, `timing` | The comparison with a new cluster, once faults and load have ended |
 //!
 //! Clients combine exclusive and shared locks, elections, both kinds of session, releases with and without a token,
@@ -54,6 +55,7 @@ mod oracle;
 mod progress;
 mod recovery;
 mod remote;
+mod restarts;
 mod restore;
 mod scenario;
 mod timing;
@@ -214,6 +216,7 @@ impl Run {
         match self.below(1_000) {
             0..30 => self.check_replacement().await,
             30..60 => self.check_order_of_waiters().await,
+            60..90 => self.check_expiry_across_restarts().await,
             _ => Ok(()),
         }
     }

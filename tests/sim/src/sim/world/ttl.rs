@@ -15,7 +15,7 @@ use paxoskv_support::dice::Stream;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// A TTL session and its client.
+/// A TTL session and its client. Its times are by the [fastest clock](World::fastest_clock).
 struct Tenant {
     id: SessionId,
     ttl: Micros,
@@ -24,7 +24,7 @@ struct Tenant {
     /// Until when the client may rely on the session.
     valid_until: Micros,
     is_closed: bool,
-    /// When its tombstone or its end was chosen, by the fastest clock.
+    /// When its tombstone or its end was chosen.
     expired_at: Option<Micros>,
 }
 
@@ -97,7 +97,7 @@ impl World {
                 Op::Swap { id: id.state_key(), expected, value: Some(entry.value), request, is_retry: false }
             }
         };
-        self.tenants.calls.insert(call, (tenant, self.now));
+        self.tenants.calls.insert(call, (tenant, self.fastest_clock()));
         self.submit(stream(tenant), host, call, op, Some(TIMEOUT))
     }
 
@@ -140,15 +140,21 @@ impl World {
         self.check_ttls()
     }
 
+    /// A clock that makes the jumps of all hosts. A timer can pass from one host to another, and so meet them all.
+    fn fastest_clock(&self) -> Micros {
+        self.now + self.hosts.iter().map(|host| host.ahead).sum::<Micros>()
+    }
+
     /// No session expires while its client may rely on it.
     pub(super) fn check_ttls(&mut self) -> Result<(), String> {
         let Some((_, ledger)) = self.oracle.ledgers().next() else { return Ok(()) };
+        let now = self.fastest_clock();
         for tenant in &mut self.tenants.all {
             let state = ledger.newest_of(&tenant.id.state_key());
             let has_expired = state.is_some_and(|state| state.entry.is_tombstone())
                 || !tenant.is_closed && ledger.has_ended(&tenant.id.lease());
             if has_expired && tenant.expired_at.is_none() {
-                tenant.expired_at = self.hosts.iter().map(|host| self.now + host.ahead).max();
+                tenant.expired_at = Some(now);
             }
             if let Some(at) = tenant.expired_at.filter(|at| *at < tenant.valid_until) {
                 return Err(format!(
