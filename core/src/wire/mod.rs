@@ -9,6 +9,7 @@ mod frame;
 mod hello;
 mod items;
 mod kinds;
+mod listing_token;
 mod message;
 mod numbers;
 mod op;
@@ -25,6 +26,7 @@ pub use hello::{Claim, Conflict, Hello, Run};
 pub use items::{
     Arrival, Decision, Digest, DigestPage, EndedLeases, Quota, Reported, Terms, TtlTimer, Undecided,
 };
+pub(crate) use listing_token::{Cutoff, ListingToken};
 pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub use report::Report;

@@ -429,7 +429,7 @@ pub enum Outcome {
         items: Vec<Listed>,
         /// Whether there are more after the last of these.
         more: bool,
-        /// The process that answers.
+        /// The node that answers. The boot number is opaque: return it unchanged for the next page.
         synced: Incarnation,
     },
     /// A put of a mutable entry has won, and the entry was erased before its seat learned that. This holds only if

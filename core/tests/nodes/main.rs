@@ -27,6 +27,7 @@ mod missed_erases;
 #[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
 mod mutations;
 mod numbers;
+mod prefix_erase;
 mod quota;
 mod recipes;
 mod restarts;

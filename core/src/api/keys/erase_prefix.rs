@@ -20,6 +20,7 @@ impl Cluster {
     ///
     /// This is a [consistent](Keys::consistent) listing and an erase of each key, so it is **not atomic**: a key that
     /// is created meanwhile may remain. After an error some keys may be erased, and a repeat erases the rest.
+    /// It finishes even if writers keep adding keys.
     ///
     /// # Errors
     /// [`Error::InvalidArgument`] if the prefix is empty.

@@ -7,7 +7,7 @@ use crate::codec::Reader;
 use crate::replica::registers::Records;
 use crate::replica::runtime::{Page, Slot};
 use crate::types::{Bucket, Entry, Generation, Key, KeyId};
-use crate::wire::{Listed, Outcome};
+use crate::wire::{Cutoff, Listed, Outcome};
 
 /// The maximum number of keys on a page of a listing.
 pub(super) const MAX_PAGE_KEYS: usize = 1_000;
@@ -27,6 +27,8 @@ pub(super) struct Listing {
     pub(super) range: Option<Box<RangeInclusive<Key>>>,
     pub(super) items: Vec<Listed>,
     pub(super) freshness: Freshness,
+    /// It follows the sync, so every key that existed when the listing began had a record by then.
+    pub(super) cutoff: Option<Cutoff>,
 }
 
 /// Whether the seat has synced since the listing began.
@@ -67,7 +69,7 @@ pub(super) fn list(
     records: &Records,
     bucket: &Bucket,
     prefix: &str,
-    Listing { after, range, items, .. }: &mut Listing,
+    Listing { after, range, items, cutoff, .. }: &mut Listing,
     visits: &mut usize,
 ) -> Option<bool> {
     let first = after.take();
@@ -80,6 +82,7 @@ pub(super) fn list(
         *visits += 1;
         if id.key() != first
             && has_prefix(id.key(), prefix)
+            && !cutoff.is_some_and(|cutoff| records.additions.is_after(slot, cutoff))
             && let Some((entry, generation)) = known_entry(records, slot)
         {
             if items.len() == MAX_PAGE_KEYS || !page.add(id.key(), Some(entry)) {

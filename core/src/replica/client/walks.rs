@@ -16,7 +16,7 @@ use crate::replica::peers::Electorate;
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, Event, Origin, Page, Slot};
 use crate::types::{Bucket, Incarnation, Key};
-use crate::wire::{Change, Cursor, Outcome};
+use crate::wire::{Change, Cursor, ListingToken, Outcome};
 
 /// The work for watchers and listings after which a cycle does no more, in bytes sent.
 pub(super) const CYCLE_BUDGET: usize = 1 << 20;
@@ -108,14 +108,20 @@ impl Walks {
     ) {
         let first = first_cursor(cx, registers, false);
         let range = if let Start::Range { keys, .. } = &start { Some(Box::new(keys.clone())) } else { None };
-        let listing =
-            |after, freshness| (Stage::Keys(Listing { after, range, items: Vec::new(), freshness }), first);
+        let token = match start {
+            Start::List { synced: Some(synced), .. } => ListingToken::from_wire(synced, cx.me.incarnation()),
+            _ => None,
+        };
+        let cutoff = token.and_then(|token| token.cutoff);
+        let listing = |after, freshness| {
+            (Stage::Keys(Listing { after, range, items: Vec::new(), freshness, cutoff }), first)
+        };
         let mut syncing =
             |waits| Freshness::Syncing { request: self.syncs.request(cx), waits, since: cx.now };
         let (stage, cursor) = match start {
             Start::Keys(after) => listing(after, Freshness::Local),
-            Start::List { after, synced: Some(process), .. }
-                if process == cx.me.incarnation() || !cx.rules.pages_sync_elsewhere() =>
+            Start::List { after, synced: Some(_), .. }
+                if token.is_some() || !cx.rules.pages_sync_elsewhere() =>
             {
                 listing(after, Freshness::Synced)
             }
@@ -199,7 +205,7 @@ impl Walks {
         }
     }
 
-    fn serve_due(&mut self, cx: &mut Context, registers: &Registers, spent: &mut usize) {
+    fn serve_due(&mut self, cx: &mut Context, registers: &mut Registers, spent: &mut usize) {
         if *spent >= CYCLE_BUDGET || !take(&mut self.has_due) {
             return;
         }
@@ -228,7 +234,7 @@ impl Walk {
     fn advance(
         &mut self,
         cx: &Context,
-        registers: &Registers,
+        registers: &mut Registers,
         syncs: &mut Syncs,
         spent: &mut usize,
     ) -> Option<Outcome> {
@@ -247,7 +253,13 @@ impl Walk {
                 self.is_due = true;
                 let (more, items) = (more?, take(&mut listing.items));
                 return Some(match listing.freshness {
-                    Freshness::Synced => Outcome::List { items, more, synced: cx.me.incarnation() },
+                    Freshness::Synced => {
+                        if more && listing.cutoff.is_none() {
+                            listing.cutoff = registers.table.records.additions.cut_off();
+                        }
+                        let synced = ListingToken { cutoff: listing.cutoff }.to_wire(cx.me.incarnation());
+                        Outcome::List { items, more, synced }
+                    }
                     _ => Outcome::Keys { items, more },
                 });
             }

@@ -17,6 +17,7 @@
 //!
 //! A key's row is written twice, as a vote and as a learned entry. Only the first write delays the put.
 
+mod additions;
 mod changes;
 mod counting;
 mod cut;

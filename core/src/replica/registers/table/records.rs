@@ -1,6 +1,7 @@
 //! The in-memory record of each key, and all questions that can be answered from records alone.
 
 use super::super::expected;
+use super::additions::Additions;
 use super::changes::Changes;
 use super::cut::Cut;
 use super::held::Held;
@@ -111,6 +112,7 @@ pub(crate) struct Records {
     index: Index,
     order: Order,
     changes: Changes,
+    pub(crate) additions: Additions,
     /// Includes every record with a vote or a pin.
     pub(super) active: Marks,
     /// The cluster's size, which determines each key's home seat.
@@ -139,6 +141,7 @@ impl Records {
             index,
             order,
             changes,
+            additions: Additions::default(),
             active: Marks::default(),
             seats,
             floor: Generation(0),
@@ -254,6 +257,7 @@ impl Records {
             size: 0,
         });
         self.index.insert(hash, slot);
+        self.additions.record(slot);
         self.order.insert(id, slot, |slot| self.slots.get(slot).map(KeyRecord::id));
         slot
     }

@@ -14,6 +14,7 @@
 //! | `progress`, `key_rivals`, `lock_rivals`, `idle`, `restore` | The checks at the end |
 //! | `bystanders` | Holders and waiters, while another seat is replaced or restarts |
 //! | `restarts` | A TTL, while seats keep restarting or are replaced |
+//! | `prefix_erase` | An erase by prefix, while writers keep adding keys |
 //! | `recovery`, `timing` | The comparison with a new cluster, once faults and load have ended |
 //!
 //! Clients combine exclusive and shared locks, elections, both kinds of session, releases with and without a token,
@@ -52,6 +53,7 @@ mod lock_rivals;
 mod network;
 mod nodes;
 mod oracle;
+mod prefix_erase;
 mod progress;
 mod recovery;
 mod remote;
@@ -217,6 +219,7 @@ impl Run {
             0..30 => self.check_replacement().await,
             30..60 => self.check_order_of_waiters().await,
             60..90 => self.check_expiry_across_restarts().await,
+            90..110 => self.check_prefix_erase().await,
             _ => Ok(()),
         }
     }

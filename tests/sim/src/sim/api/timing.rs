@@ -69,6 +69,8 @@ impl Run {
         let version = self.time_call("a put", cluster.put("voucher", &0).erasable()).await?.version();
         self.time_call("a conditional erase", cluster.erase("voucher").if_version(version)).await?;
         self.time_call("a listing", cluster.keys("").try_collect::<Vec<_>>()).await?;
+        self.time_call("a put", cluster.put("batch/1", &0).erasable()).await?;
+        self.time_call("an erase by prefix", cluster.erase_prefix("batch/")).await?;
         let open = cluster.open_session().ttl(Duration::from_secs(10));
         let session = self.time_call("opening a session", open).await?;
         self.time_call("a renewal", cluster.renew_session(session.id())).await?;

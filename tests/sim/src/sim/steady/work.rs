@@ -35,6 +35,8 @@ pub(super) async fn work(cluster: &Cluster, kind: u32, name: &str) -> Result<(),
         6 => {
             cluster.keys("busy").try_next().await?;
             cluster.watch_prefix("busy").resume().try_next().await?;
+            cluster.put(name, &1).erasable().expires_in(5 * SECOND).await?;
+            cluster.erase_prefix(name).await?;
         }
         7 => drop(cluster.update("counter", |n: Option<u32>| n.unwrap_or(0) + 1).await?),
         8 => cluster.lock("shared").shared().ttl(5 * SECOND).await?.release().await?,
