@@ -218,8 +218,8 @@ impl Run {
         match self.below(1_000) {
             0..30 => self.check_replacement().await,
             30..60 => self.check_order_of_waiters().await,
-            60..90 => self.check_expiry_across_restarts().await,
-            90..110 => self.check_prefix_erase().await,
+            60..90 if self.scenario.has_observer => self.check_expiry_across_restarts().await,
+            90..110 if self.scenario.has_observer => self.check_prefix_erase().await,
             _ => Ok(()),
         }
     }
