@@ -54,10 +54,11 @@ impl Run {
     }
 
     pub(super) async fn check_busy_key(&self) -> Checked {
-        let (served, is_set) = (self.scenario.served(), self.chance(500));
-        let write = async |node| match is_set {
-            true => self.set(node).await,
-            false => self.increment(node).await,
+        let (served, kind) = (self.scenario.served(), self.below(3));
+        let write = async |node| match kind {
+            0 => self.set(node).await,
+            1 => self.increment(node).await,
+            _ => self.write_with_ttl(node).await,
         };
         // Two rivals share a node, which combines their calls.
         let [shared, other, own] = [(); 3].map(|()| self.pick(&served));

@@ -19,6 +19,8 @@ pub(super) struct Keys {
     counts: BTreeSet<u64>,
     /// The versions that sets have returned.
     versions: BTreeSet<KeyVersion>,
+    /// The same for the key with a TTL.
+    pub(super) sliding_versions: BTreeSet<KeyVersion>,
     vouchers: BTreeMap<Generation, u64>,
     erased: BTreeSet<Generation>,
 }

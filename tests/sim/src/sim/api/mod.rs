@@ -60,6 +60,7 @@ mod remote;
 mod restarts;
 mod restore;
 mod scenario;
+mod sliding;
 mod timing;
 mod upgrade;
 

@@ -11,6 +11,7 @@ use super::embedded::{Request, Tenure};
 use super::keys::OLD_KEYS;
 use super::oracle::{Mode, Target};
 use super::scenario::{Delays, MS, SECOND, Scenario};
+use super::sliding::TTL;
 use super::{Checked, Run, simulate};
 use crate::sim::cache::Cache;
 use crate::sim::times::Times;
@@ -71,6 +72,9 @@ impl Run {
         self.time_call("a listing", cluster.keys("").try_collect::<Vec<_>>()).await?;
         self.time_call("a put", cluster.put("batch/1", &0).erasable()).await?;
         self.time_call("an erase by prefix", cluster.erase_prefix("batch/")).await?;
+        self.time_call("a set with a TTL", cluster.set("sliding", &0).change_ttl(TTL)).await?;
+        let update = cluster.update("sliding", |_: Option<u64>| 100).change_ttl(2 * TTL);
+        self.time_call("a change of a TTL", update).await?;
         let open = cluster.open_session().ttl(Duration::from_secs(10));
         let session = self.time_call("opening a session", open).await?;
         self.time_call("a renewal", cluster.renew_session(session.id())).await?;

@@ -29,6 +29,8 @@ pub(super) struct Fleet {
     pub(super) is_idle: Rc<Cell<bool>>,
     /// The number of the round that a client has started last.
     pub(super) round: Rc<Cell<u32>>,
+    /// The quota of the seats that start from now on, in bytes.
+    pub(super) quota: Option<u64>,
     nodes: BTreeMap<u8, (AbortHandle, Store, Cluster)>,
 }
 
@@ -44,6 +46,7 @@ impl Fleet {
             dice: Streams::new(seed),
             is_idle: Rc::default(),
             round: Rc::default(),
+            quota: None,
             nodes: BTreeMap::new(),
         }
     }
@@ -70,6 +73,10 @@ impl Fleet {
         let builder = match node {
             ..SPARE => builder.seat(node),
             SPARE => builder.seat(node).spare(),
+            _ => builder,
+        };
+        let builder = match self.quota {
+            Some(bytes) if node <= SPARE => builder.quota(bytes),
             _ => builder,
         };
         let (cluster, driver) = builder.build().unwrap_or_else(|error| panic!("node {node}: {error}"));

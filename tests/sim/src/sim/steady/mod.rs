@@ -6,6 +6,7 @@
 //! One schedule in 2,000 is of this kind (`--kind 60`). One seat may be down, or keep missing compactions.
 
 mod fleet;
+mod full;
 mod work;
 
 use std::cell::Cell;
@@ -56,6 +57,7 @@ struct Period {
 
 /// Runs five periods, and compares the last with the third. The first pages are retired in the second.
 pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
+    full::check(seed)?;
     let base = thread_metrics().allocated_bytes;
     let (mut fleet, rounds) = (Fleet::new(seed), Rc::default());
     let (fault, seat) = (

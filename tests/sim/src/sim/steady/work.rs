@@ -8,10 +8,10 @@ use paxoskv_core::{Cluster, Error};
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 
 /// The kinds of work that [`work`] knows.
-pub(super) const KINDS: u32 = 13;
+pub(super) const KINDS: u32 = 14;
 
 /// The others open sessions without a TTL, for which each start of a node keeps a page of ended leases for ever.
-pub(super) const VISITORS_KINDS: u32 = 11;
+pub(super) const VISITORS_KINDS: u32 = 12;
 
 /// The kind that only uses up names of leases.
 pub(super) const SKIPS_NAMES: u32 = 10;
@@ -51,7 +51,12 @@ pub(super) async fn work(cluster: &Cluster, kind: u32, name: &str) -> Result<(),
                 cluster.put(name, &1).erasable().bound_to_key_in("$invalid", name).await.ok();
             }
         }
-        11 => cluster.lock(name).await?.release().await?,
+        11 => {
+            cluster.set("heartbeat", &1).ttl(5 * SECOND).await?;
+            cluster.set(name, &1).ttl(5 * SECOND).await?;
+            cluster.update(name, |_| 2).change_ttl(SECOND).await?;
+        }
+        12 => cluster.lock(name).await?.release().await?,
         _ => {
             let session = cluster.open_session().await?;
             cluster.send(session.id(), &1).await?;
