@@ -1,5 +1,6 @@
 //! The npm package: `web/pkg`.
 
+mod function_order;
 mod wasm_opt;
 mod workerd;
 
@@ -171,9 +172,8 @@ fn build_qr_encoder(package: &Path) -> Result<(), String> {
 fn bind(built: &Path, made: &Path) -> Result<(), String> {
     run(command(WASM_BINDGEN.need()?)
         .args(["--target", "web", "--out-name", "paxoskv"])
-        // With the names of functions the download would be half as large again. `wasm-opt` first sorts by them.
-        .args((!wasm_opt::is_available()).then_some("--remove-name-section"))
-        .args(["--remove-producers-section", "--out-dir"])
+        // With the names of functions the download would be half as large again.
+        .args(["--remove-name-section", "--remove-producers-section", "--out-dir"])
         .arg(made)
         .arg(built))?;
     ["paxoskv.js", "paxoskv_bg.wasm"].map(|name| made.join(name)).iter().try_for_each(|file| {
