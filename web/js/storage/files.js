@@ -128,7 +128,7 @@ export class Files {
       layout.reserved = layout.end + SPARE;
       await this.#log.truncate(layout.reserved);
       await this.#log.sync();
-      await writeAt(this.#log, layout.header(), 0);
+      await this.#writeWhenFree(layout.header(), 0);
     }
     await this.#writeWhenFree(bytes, at);
     await this.#log.datasync();

@@ -13,11 +13,12 @@ use crate::wire::{Message, TtlTimer};
 
 impl Replica {
     /// Counts the time since the previous input, except for an outage, in which clients may have had no way to renew.
+    /// Linked seats whose disks are full or hang are an outage too.
     pub(super) fn count_towards_ttls(&mut self, elapsed: Duration, was_paused: bool) {
         let timers = &mut self.store.ttl_timers;
         if !self.cx.rules.restart_ttl_timers() {
             timers.count(elapsed);
-        } else if self.peers.electorate().has_quorum() {
+        } else if timers.len() == 0 || self.peers.has_voting_quorum(&self.cx, &self.membership) {
             // One check interval counts, or a seat that is paused between any two checks would expire nothing.
             let counted = if was_paused { self.cx.settings.look_every() } else { elapsed };
             debug_assert!(counted <= elapsed, "a session could expire early");

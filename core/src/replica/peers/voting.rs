@@ -1,7 +1,7 @@
-//! Which seats can currently vote, for the status.
+//! Which seats can currently vote, for the status, the quota and TTLs.
 //!
 //! A seat can be linked and still unable to vote: its state transfer is not finished, a compaction has frozen it, or
-//! its disk is stalled. Such a seat notifies its peers. No decision of the protocol depends on this.
+//! its disk is stalled. Such a seat notifies its peers. Safety does not depend on this.
 
 use std::time::Duration;
 

@@ -78,6 +78,22 @@ fn an_outage_does_not_count_towards_the_ttl() {
     });
 }
 
+/// A seat waits like this while its disk is full.
+#[test]
+fn stalled_disks_do_not_count_towards_the_ttl() {
+    let mut world = World::new();
+    let entry = SESSION.state_entry(Duration::from_secs(20), None, RequestId([200; 16]));
+    assert!(world.wins(1, Op::Put { id: SESSION.state_key(), entry, within: None, turn: None }));
+    world.hung_disks = vec![2, 3];
+    world.call(1, get(&SESSION.state_key()), None);
+    world.pass(40);
+    world.hung_disks.clear();
+    (2..=3).for_each(|seat| world.start(seat));
+    world.link_all(&[1, 2, 3]);
+    world.pass(10);
+    assert!(world.wins(1, renewal()));
+}
+
 #[test]
 fn a_session_survives_a_restart_of_all_seats() {
     let mut world = with_session(World::default());
