@@ -4,7 +4,7 @@ use std::future::IntoFuture;
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use paxoskv_core::{BucketKind, Cluster, Error, SwapId};
+use paxoskv_core::{BucketKind, Cluster, Error, KeyVersion, SwapId};
 
 use paxoskv_support::virtual_time::{World, test};
 
@@ -116,6 +116,14 @@ fn a_late_retry_of_a_swap_only_extends_the_ttl() {
         assert!(world.run(node.swap("k", version, &2).change_ttl(ttl).retry_of(id)).unwrap().unwrap().won());
         assert_lasts(&mut world, &node, ttl.max(TTL));
     }
+}
+
+#[test]
+fn a_swap_of_a_future_version_checks_the_ttl() {
+    let (mut world, [node, _others @ ..]) = start();
+    let version = world.run(node.set("k", &1).ttl(TTL)).unwrap().version();
+    let swapped = world.run(node.swap("k", KeyVersion { revision: 1, ..version }, &2).ttl(2 * TTL));
+    assert_eq!(swapped.unwrap_err().code(), "InvalidArgument");
 }
 
 #[test]

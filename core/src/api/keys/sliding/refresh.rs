@@ -34,6 +34,11 @@ impl<'a> Refresh<'a> {
         crate::api::admission::ask_host(&self.call.cluster.shared, value.cbor().len(), self.call.due).await?;
         let renews_first =
             has_ample_space(self.call, value.cbor().len().saturating_sub(found.cbor().len())).await?;
+        Box::pin(self.check_ttl(renews_first)).await
+    }
+
+    /// Fails if the key's TTL rules out the write.
+    pub(super) async fn check_ttl(&mut self, renews_first: bool) -> Result<(), Error> {
         // A seat's own copy can have an old TTL. So a renewal confirms a match, and a second read a mismatch.
         for may_peek in [renews_first, false] {
             let Some(state) = read_for_swap(self.call, self.session, may_peek).await? else { return Ok(()) };

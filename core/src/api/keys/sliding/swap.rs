@@ -28,7 +28,9 @@ pub(in crate::api::keys) async fn run(
             sliding.on_mismatch = Mismatch::Extend;
         }
         // The key may yet reach the version, and a refusal must precede the write.
-        Some(found) if found.version() < expected => drop(Refresh::new(&call, &found, sliding)?),
+        Some(found) if found.version() < expected => {
+            Box::pin(Refresh::new(&call, &found, sliding)?.check_ttl(false)).await?
+        }
         _ => {}
     }
     let written = swap.await;
