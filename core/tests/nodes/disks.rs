@@ -95,7 +95,7 @@ fn locks_outlast_a_quota_that_falls_far_below_the_store() {
     world.run(first.put("key", &"x".repeat(500_000))).unwrap();
     disk.quota.set(1);
     world.pass(Duration::from_secs(2));
-    let held: Vec<_> = (0..20).map(|n| world.run(first.lock(&format!("job {n}")))).collect();
+    let held: Vec<_> = (0..20).map(|n| world.run(first.lock(format!("job {n}")))).collect();
     assert!(held.iter().all(Result::is_ok));
 }
 

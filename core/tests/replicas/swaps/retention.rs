@@ -121,7 +121,7 @@ fn receipts_expire_sooner_in_a_store_above_its_quota() {
         seat
     });
     world.swap_twice_and_wait();
-    world.start(3);
+    (2..=3).for_each(|seat| world.start(seat));
     world.link_all(&[1, 2, 3]);
     world.pass(245);
     assert_eq!(world.rows_in(1, "$ended"), 1);
