@@ -4,6 +4,7 @@
 //! go on afterwards until they do. Times are in microseconds.
 
 use paxoskv_core::Bootstrap;
+use paxoskv_core::storage::Batch;
 use paxoskv_core::wire::{Message, Op};
 
 use super::disk::is_bootstrap;
@@ -20,17 +21,20 @@ pub(super) const LONG_CHANCE: u64 = 10;
 /// How long work may go on, such as expiries and the compactions after them.
 const DEADLINE: u64 = 120_000_000;
 
-/// Whether the work on a cluster's roster ever ends.
+/// The key of a store's TTL clock, in CBOR.
+const TTL_CLOCK: &[u8] = b"\x69ttl clock";
+
+/// Whether a cluster's maintenance ever ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Rosters {
-    Settle,
-    /// Seats are set to compact without cause, or a store keeps being refused. Only the work on keys must stop.
-    Churn,
+pub(super) enum Maintenance {
+    Ends,
+    /// Seats are set to compact or drop rows at once. Only the work on keys must stop.
+    Endless,
 }
 
 /// The latest work of a cluster whose clients have stopped.
 pub(super) struct Activity {
-    rosters: Rosters,
+    maintenance: Maintenance,
     idle_since: u64,
     worked_at: u64,
     /// The latest message that was work, and its sender.
@@ -38,20 +42,27 @@ pub(super) struct Activity {
 }
 
 impl Activity {
-    pub(super) fn new(now: u64, rosters: Rosters) -> Self {
-        Self { rosters, idle_since: now, worked_at: now, message: None }
+    pub(super) fn new(now: u64, maintenance: Maintenance) -> Self {
+        Self { maintenance, idle_since: now, worked_at: now, message: None }
     }
 
     pub(super) fn record_work(&mut self, now: u64) {
-        if self.rosters == Rosters::Settle {
+        if self.maintenance == Maintenance::Ends {
             self.worked_at = now;
         }
     }
 
+    /// Each heartbeat causes an empty batch, and a seat saves its TTL clock for as long as any TTL runs.
+    pub(super) fn record_batch(&mut self, now: u64, batch: &Batch) {
+        if !batch.removes.is_empty() || batch.puts.iter().any(|record| record.key != TTL_CLOCK) {
+            self.record_work(now);
+        }
+    }
+
     pub(super) fn record_message(&mut self, now: u64, from: usize, message: &Message) {
-        let is_work = match self.rosters {
-            Rosters::Settle => !is_upkeep(message),
-            Rosters::Churn => is_about_keys(message),
+        let is_work = match self.maintenance {
+            Maintenance::Ends => !is_upkeep(message),
+            Maintenance::Endless => is_about_keys(message),
         };
         if is_work {
             (self.worked_at, self.message) = (now, Some((from, message.clone())));

@@ -1,7 +1,7 @@
 //! The check that the cluster [goes quiet](crate::sim::quiet).
 
 use super::{Checked, Run};
-use crate::sim::quiet::{Activity, LONG, LONG_CHANCE, Rosters, SHORT};
+use crate::sim::quiet::{Activity, LONG, LONG_CHANCE, Maintenance, SHORT};
 use crate::sim::times::SETTLING;
 
 impl Run {
@@ -32,7 +32,7 @@ impl Run {
     }
 
     fn new_activity(&self) -> Activity {
-        let rosters = if self.scenario.has_compaction { Rosters::Churn } else { Rosters::Settle };
-        Activity::new(self.clock.micros(), rosters)
+        let maintenance = if self.scenario.has_compaction { Maintenance::Endless } else { Maintenance::Ends };
+        Activity::new(self.clock.micros(), maintenance)
     }
 }

@@ -172,7 +172,7 @@ impl WriteTime for Ports {
     async fn wait(&mut self, timer: &VirtualTimer, batch: &Batch) {
         if needs_sync(batch) {
             if let Some(activity) = &mut self.run.conditions().activity {
-                activity.record_work(timer.micros());
+                activity.record_batch(timer.micros(), batch);
             }
             let longest = self.run.conditions().delays.sync;
             let time = self.run.conditions().jittered(Stream::Disk(self.node), longest);

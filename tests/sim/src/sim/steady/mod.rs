@@ -19,7 +19,7 @@ use futures::StreamExt;
 use paxoskv_core::{Cluster, Timer};
 
 use super::Report;
-use super::quiet::{Activity, LONG, Rosters};
+use super::quiet::{Activity, LONG, Maintenance};
 use super::rates::Measurements;
 use super::times::{SETTLING, Times};
 use fleet::{Fleet, SPARE};
@@ -128,7 +128,7 @@ fn check_quiet(fleet: &mut Fleet, nodes: &[Cluster]) -> Result<(), String> {
             .map(|done| done.quorum_reads + done.ballots + done.proposed_at_home)
             .sum()
     };
-    let mut activity = Activity::new(fleet.world.timer.micros(), Rosters::Settle);
+    let mut activity = Activity::new(fleet.world.timer.micros(), Maintenance::Ends);
     while activity.time_left(fleet.world.timer.micros(), LONG)?.is_some() {
         let before = work();
         fleet.pass(SECOND);

@@ -1,13 +1,11 @@
 //! The check that the cluster [goes quiet](crate::sim::quiet).
 
-use paxoskv_core::storage::Batch;
 use paxoskv_core::wire::Message;
 
 use super::{Micros, World};
-use crate::sim::quiet::{Activity, LONG, LONG_CHANCE, Rosters, SHORT, is_sync};
+use crate::sim::quiet::{Activity, LONG, LONG_CHANCE, Maintenance, SHORT, is_sync};
 use crate::sim::times::SETTLING;
 use paxoskv_support::dice::Stream;
-use paxoskv_support::virtual_time::needs_sync;
 
 impl World {
     /// Runs until operations may be timed. Returns whether the cluster is quiet by then.
@@ -29,16 +27,9 @@ impl World {
         Ok(())
     }
 
+    /// The retention here is shorter than a heartbeat, so seats can keep relearning the receipts that they drop.
     fn new_activity(&self) -> Activity {
-        let churns = self.plan.forget > 0 || self.plan.double_seat;
-        Activity::new(self.now, if churns { Rosters::Churn } else { Rosters::Settle })
-    }
-
-    /// Each heartbeat causes an empty batch, which writes nothing.
-    pub(super) fn record_batch(&mut self, batch: &Batch) {
-        if let Some(activity) = self.activity.as_mut().filter(|_| needs_sync(batch)) {
-            activity.record_work(self.now);
-        }
+        Activity::new(self.now, Maintenance::Endless)
     }
 
     pub(super) fn record_activity(&mut self, from: usize, messages: &[Message]) {

@@ -429,7 +429,6 @@ impl World {
     fn output(&mut self, host: usize, output: Output) -> Result<(), String> {
         match output {
             Output::Persist(batch) => {
-                self.record_batch(&batch);
                 self.persist(host, batch);
             }
             Output::Send { link, frame } => self.send(host, link, frame)?,
