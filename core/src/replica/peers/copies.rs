@@ -140,7 +140,8 @@ impl Peers {
             return self.hold_successor(cx, membership, link, peer);
         }
         let mut linked = linked.to_vec();
-        if membership.waits_for(cx.rules, &claim) {
+        let is_spare = membership.waits_for(cx.rules, &claim);
+        if is_spare {
             // A spare may have met a copy before any seat, and so accepted it without a challenge.
             let is_disputed = |run: &Run| excludes(run, &me) || (*run != me && self.has_rival(run));
             linked.retain(|run| run.claim.store == claim.store || !is_disputed(run));
@@ -172,7 +173,7 @@ impl Peers {
             }
             return;
         }
-        let has_accepted = linked.contains(&me);
+        let has_accepted = !is_spare && linked.contains(&me);
         self.accept_report(cx, membership, link, Report { own: peer, linked });
         if has_accepted {
             self.changed |= self.accepted_by.is_empty();

@@ -292,8 +292,8 @@ impl Peers {
         let from = self.links.get_mut(&link)?;
         if from.hello.is_some() {
             from.heard = cx.now;
-        } else if cx.rules.link_timeouts_grow() {
-            // The wait for the `Hello` is the only estimate until the first pong.
+        } else if from.successor.is_none() && cx.rules.link_timeouts_grow() {
+            // The wait for the `Hello` is the only estimate until the first pong. A successor's wait is no latency.
             from.round_trip = cx.now.saturating_sub(from.up_since);
         }
         let limit = match from.hello {

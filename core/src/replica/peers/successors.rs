@@ -93,7 +93,6 @@ impl Peers {
             let is_predecessor =
                 self.reporter(cx, name).is_some_and(|claim| precedes(claim, successor.claim));
             let Some(link) = self.links.get(&name).filter(|_| is_predecessor) else { continue };
-            // Not the pace: this wait delays a quorum's replies, so each restart would lengthen the next.
             let silence = (cx.settings.heartbeat + link.round_trip) * 2;
             if cx.now >= link.heard.saturating_add(silence) && cx.rules.close_restarted() {
                 self.close(cx, membership, name, CloseReason::restarted());
