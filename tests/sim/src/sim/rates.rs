@@ -34,8 +34,9 @@ impl Metric {
     /// One run in this many may be over the limit. Keep it well above the measured rate.
     fn one_in(self) -> u32 {
         match self {
+            Self::Recovery => 1_000,
             Self::StallLatency | Self::Hedging => 500,
-            Self::Recovery | Self::Shares | Self::StallThroughput => 200,
+            Self::Shares | Self::StallThroughput => 200,
             Self::Departure => 100,
         }
     }
@@ -158,7 +159,7 @@ mod tests {
         for seed in 0..200 {
             let mut run = Measurements::default();
             for value in [1, if seed < outliers { value } else { 10 }, 1] {
-                run.record(Metric::Hedging, value, 10, format_args!(""));
+                run.record(Metric::Recovery, value, 10, format_args!(""));
             }
             sample.add(seed, &run);
         }
@@ -179,6 +180,6 @@ mod tests {
 
     #[test]
     fn large_samples_approach_the_rate() {
-        assert!((2_130..2_150).contains(&Metric::Hedging.allowed(1_000_000)));
+        assert!((1_090..1_110).contains(&Metric::Recovery.allowed(1_000_000)));
     }
 }

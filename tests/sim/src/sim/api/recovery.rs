@@ -41,7 +41,8 @@ impl Run {
         } else if episode >= 10 && self.scenario.is_calm() {
             self.time_failover(node).await?;
         }
-        self.times.take().compare(new, self.scenario.has_compaction, &mut self.measurements.borrow_mut());
+        let (phase, has_compaction) = (self.scenario.delays.phase(), self.scenario.has_compaction);
+        self.times.take().compare(new, phase, has_compaction, &mut self.measurements.borrow_mut());
         Ok(())
     }
 

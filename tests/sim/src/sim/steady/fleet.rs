@@ -25,6 +25,8 @@ const RECORD: usize = 150;
 pub(super) struct Fleet {
     pub(super) world: World,
     pub(super) dice: Streams,
+    /// The one-way delay of all links, in microseconds.
+    pub(super) delay: u64,
     /// Whether clients start no further rounds.
     pub(super) is_idle: Rc<Cell<bool>>,
     /// The number of the round that a client has started last.
@@ -44,6 +46,7 @@ impl Fleet {
         Self {
             world,
             dice: Streams::new(seed),
+            delay,
             is_idle: Rc::default(),
             round: Rc::default(),
             quota: None,

@@ -115,7 +115,12 @@ fn measure_times(fleet: &mut Fleet, nodes: &[Cluster], seed: u64) -> Result<Meas
     let mut new = Fleet::new(seed);
     let new_nodes: Vec<Cluster> = (1..=OBSERVER).map(|node| new.start(node)).collect();
     let mut measurements = Measurements::default();
-    time_work(fleet, nodes)?.compare(&time_work(&mut new, &new_nodes)?, true, &mut measurements);
+    time_work(fleet, nodes)?.compare(
+        &time_work(&mut new, &new_nodes)?,
+        2 * fleet.delay,
+        true,
+        &mut measurements,
+    );
     Ok(measurements)
 }
 

@@ -79,8 +79,12 @@ impl World {
             self.hosts[host].status.as_ref().and_then(|status| u8::try_from(status.cluster_size).ok());
         let new = new_times(&self.plan, seats.ok_or("a host serves without a status")?)?;
         let mut measurements = Measurements::default();
-        self.stopwatch.times.compare(new, self.plan.forget > 0, &mut measurements);
+        self.stopwatch.times.compare(new, self.phase(), self.plan.forget > 0, &mut measurements);
         Ok(measurements)
+    }
+
+    fn phase(&self) -> Micros {
+        2 * (self.plan.delay + self.plan.distance(0, 1) + self.plan.write)
     }
 
     fn time_operations(&mut self, host: usize, keys: &[u64]) -> Result<(), String> {
