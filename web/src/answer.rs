@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use paxoskv_core::codec::{Head, Writer};
 use paxoskv_core::{
-    BucketKind, Chosen, Error, Expiry, Found, Generation, Key, Listed, Loss, PrefixEvent, SeatState, SeatStatus,
-    SessionId, State, Status, Usage, Value,
+    BucketKind, Chosen, Error, Expiry, Found, Generation, Key, Listed, Loss, PrefixEvent, SeatState,
+    SeatStatus, SessionId, State, Status, Usage, Value,
 };
 use wasm_bindgen::JsValue;
 

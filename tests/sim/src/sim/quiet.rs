@@ -21,8 +21,8 @@ pub(super) const LONG_CHANCE: u64 = 10;
 /// How long work may go on, such as expiries and the compactions after them.
 const DEADLINE: u64 = 120_000_000;
 
-/// The key of a store's TTL clock, in CBOR.
-const TTL_CLOCK: &[u8] = b"\x69ttl clock";
+/// In CBOR, the keys of a store's TTL clock, and of the retention mark that joins any batch.
+const CLOCKS: [&[u8]; 2] = [b"\x69ttl clock", b"\x69retention"];
 
 /// Whether a cluster's maintenance ever ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -54,7 +54,7 @@ impl Activity {
 
     /// Each heartbeat causes an empty batch, and a seat saves its TTL clock for as long as any TTL runs.
     pub(super) fn record_batch(&mut self, now: u64, batch: &Batch) {
-        if !batch.removes.is_empty() || batch.puts.iter().any(|record| record.key != TTL_CLOCK) {
+        if !batch.removes.is_empty() || batch.puts.iter().any(|record| !CLOCKS.contains(&&record.key[..])) {
             self.record_work(now);
         }
     }
