@@ -5,6 +5,16 @@
 
 export const WRITE_ONCE = "this key is write-once: create keys that change with set or { mutable: true }";
 
+export const MIXED_TTL = "options.ttl: cannot be combined with session, boundTo, expiresIn or until";
+
+/**
+ * Whether a TTL comes with another lease. A node refuses that only for a vacant key, because a swap has no leases.
+ *
+ * @param {Partial<Record<"ttl" | "session" | "boundTo" | "expiresIn" | "until", unknown>>} options
+ */
+export const mixesTtl = ({ ttl, session, boundTo, expiresIn, until }) =>
+  ttl !== undefined && [session, boundTo, expiresIn, until].some((lease) => lease !== undefined && lease !== Infinity);
+
 /** How long a function may run before the next update starts, in milliseconds. It may be waiting for that update. */
 const PATIENCE = 1000;
 

@@ -2,7 +2,7 @@
 
 import { sleep } from "../common/sleep.js";
 import { KEEPALIVE, keepingTurn } from "../common/slow_update.js";
-import { queuesOf, updateInTurn } from "../common/update.js";
+import { MIXED_TTL, mixesTtl, queuesOf, updateInTurn } from "../common/update.js";
 import { EXPECTED_VERSION, parseVersion } from "../common/versions.js";
 import { unlessAborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
@@ -182,6 +182,7 @@ class UpdateError extends HttpError {
  */
 export async function update(nodes, key, change, options) {
   if (typeof change !== "function") throw invalid("update expects a function from the old value to the new one");
+  if (mixesTtl(options)) throw invalid(MIXED_TTL);
   const next = steps(options, "the update timed out without changing the key");
   /** @type {string | undefined} */
   let cluster;

@@ -10,6 +10,7 @@ import { encode } from "../common/encode.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
 import { count, read, seatNumber, sessionId, text, version } from "../common/options.js";
+import { MIXED_TTL, mixesTtl } from "../common/update.js";
 import { unlessAborted } from "../common/waiting.js";
 import { retryOverloaded, timed } from "./calls.js";
 import { erasePrefix } from "./erase_prefix.js";
@@ -97,6 +98,7 @@ export class Cluster extends Handle {
     const [bytes, checked] = [keyOf(key), read("update", options, `${SLIDING} ${LEASED}`)];
     // A promise of a session is awaited only if the key is vacant.
     checked.session?.catch?.(ignore);
+    if (mixesTtl(checked)) throw invalid(MIXED_TTL);
     const create = (value, timeout) => this.#put(bytes, value, { ...checked, mutable: true, timeout });
     return update(this.#tab, bytes, change, create, checked).catch(this.#tab.fail);
   }
