@@ -119,19 +119,6 @@ fn linked_snapshots_of_two_seats_stop_alone() {
 }
 
 #[test]
-fn a_spare_does_not_vouch_for_a_snapshot() {
-    for met in [1, 3] {
-        let mut world = with_snapshot(World::default());
-        world.start_spare(5);
-        world.link(COPY, 5);
-        world.link(5, met);
-        world.pass(1);
-        world.link_all(&[1, 2, 3, COPY, 5]);
-        assert_eq!(refused(&mut world), [COPY], "met {met}");
-    }
-}
-
-#[test]
 fn a_snapshot_that_has_voted_stops_with_its_original() {
     for (one, other) in [(3, 1), (3, COPY), (2, 1), (2, COPY)] {
         let mut world = with_snapshot(World::default());

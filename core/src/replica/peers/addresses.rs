@@ -100,10 +100,9 @@ impl Peers {
         if claim.store == cx.me.store || !may_hold(membership, &claim) {
             return;
         }
-        // An observer or a spare cannot tell a copy from a restart.
-        let sender = self.hello(from).and_then(|hello| hello.claim);
-        let is_from_outsider = sender.is_none_or(|sender| membership.waits_for(cx.rules, &sender));
-        if is_from_outsider && self.has_predecessor(claim) && self.expects_copies(cx, from) {
+        // An observer cannot tell a copy from a restart.
+        let is_from_observer = self.hello(from).is_some_and(|hello| hello.claim.is_none());
+        if is_from_observer && self.has_predecessor(claim) && self.expects_copies(cx, from) {
             return;
         }
         let latest = SeatAddresses { claim, revision, addresses: within_limits(addresses) };

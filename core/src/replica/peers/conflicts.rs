@@ -106,9 +106,8 @@ impl Peers {
         membership: &Membership,
         mut conflict: Conflict,
     ) {
-        // A peer that this seat has accepted may have voted. A spare collects no votes.
-        conflict.stops_both |= !membership.waits(cx.rules, &cx.me)
-            && self.greeted().any(|(_, _, hello)| hello.claim == Some(conflict.run.claim));
+        // A peer that this seat has accepted may have voted.
+        conflict.stops_both |= self.greeted().any(|(_, _, hello)| hello.claim == Some(conflict.run.claim));
         if self.conflicts.contains(&conflict) {
             return;
         }

@@ -139,13 +139,6 @@ impl Peers {
         if self.must_wait(cx, link, claim) {
             return self.hold_successor(cx, membership, link, peer);
         }
-        let mut linked = linked.to_vec();
-        let is_spare = membership.waits_for(cx.rules, &claim);
-        if is_spare {
-            // A spare may have met a copy before any seat, and so accepted it without a challenge.
-            let is_disputed = |run: &Run| excludes(run, &me) || (*run != me && self.has_rival(run));
-            linked.retain(|run| run.claim.store == claim.store || !is_disputed(run));
-        }
         // Copies of several seats may have accepted one another, which must not stop their originals.
         let is_doubted = self.hello(link).is_none() && self.has_rival(&peer);
         for rival in linked.iter().filter(|run| !is_doubted || run.claim.store == claim.store) {
@@ -155,7 +148,7 @@ impl Peers {
             self.close_excluded(cx, membership, *rival);
         }
         if claim.store == me.claim.store {
-            return self.meet_rival(cx, link, me, peer, &linked);
+            return self.meet_rival(cx, link, me, peer, linked);
         }
         let rival = self.known_runs().find(|run| excludes(run, &peer)).copied();
         if let Some(rival) = rival {
@@ -173,9 +166,8 @@ impl Peers {
             }
             return;
         }
-        let has_accepted = !is_spare && linked.contains(&me);
-        self.accept_report(cx, membership, link, Report { own: peer, linked });
-        if has_accepted {
+        self.accept_report(cx, membership, link, Report { own: peer, linked: linked.to_vec() });
+        if linked.contains(&me) {
             self.changed |= self.accepted_by.is_empty();
             match self.accepted_by.iter_mut().find(|run| run.claim.seat == claim.seat) {
                 Some(run) => *run = peer,
