@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use futures::channel::oneshot;
+use tracing::level_filters::LevelFilter;
 use tracing::{Instrument, Span, debug, debug_span};
 
 use super::Cluster;
@@ -236,6 +237,10 @@ fn keyed(op: &Op) -> Option<(&'static str, &KeyId)> {
 /// Creates the call's tracing span. The key is hashed, because logs often have a wider audience than the data. The hash
 /// is not keyed, so a guessed key can be confirmed.
 fn span_of(op: &Op) -> Span {
+    // With tracing's feature `log`, even a disabled span evaluates its fields, and costs each time that it is entered.
+    if LevelFilter::current() < LevelFilter::DEBUG {
+        return Span::none();
+    }
     let Some((name, id)) = keyed(op) else { return debug_span!("call") };
     debug_span!("call", op = name, key = format_args!("{:016x}", id.fnv()))
 }

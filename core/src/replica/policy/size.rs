@@ -38,6 +38,9 @@ impl Size {
         Self { total: 0, recipes: 0, lasting: 0, internal: 0, expected: 0, quota: u64::MAX };
 
     pub(crate) fn replace(&mut self, id: &KeyId, before: u32, after: u32) {
+        if before == after {
+            return;
+        }
         self.total = self.total + u64::from(after) - u64::from(before);
         if is_recipe(id) {
             self.recipes = self.recipes + u64::from(after) - u64::from(before);
