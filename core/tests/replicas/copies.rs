@@ -145,6 +145,55 @@ fn an_old_copy_that_stood_in_stops_when_the_original_returns() {
     assert_eq!(refused(&mut world), [3, COPY]);
 }
 
+/// After two restarts the original has the higher opening and has not voted, as if it were the snapshot.
+#[test]
+fn a_copy_stops_at_a_seat_that_knows_the_refused_original() {
+    for (met, stays_linked, witness) in [(COPY, true, COPY), (COPY, false, 1), (1, true, 1), (1, false, COPY)]
+    {
+        let mut world = with_snapshot(World::default());
+        world.unlink(1, 2);
+        world.unlink(1, 3);
+        world.link(COPY, 1);
+        assert_eq!(world.put_number(2, "key", 2), Some((2, true)));
+        assert_eq!(world.put_number(1, "other", 1), Some((1, true)));
+        world.start(3);
+        world.start(3);
+        world.link(3, 2);
+        if !stays_linked {
+            world.unlink(3, 2);
+        }
+        world.link(3, met);
+        world.pass(3);
+        world.link(2, witness);
+        assert_eq!(refused(&mut world), [3, COPY], "met {met}, {stays_linked}, then {witness}");
+    }
+}
+
+#[test]
+fn a_refused_snapshot_does_not_trouble_later_links() {
+    let mut world = with_snapshot(World::default());
+    world.link(COPY, 3);
+    for seat in [1, 2, 3, 1] {
+        world.pass(1);
+        world.start(seat);
+        world.link_all(&[1, 2, 3]);
+    }
+    assert_eq!(refused(&mut world), [COPY]);
+}
+
+#[test]
+fn copies_that_share_only_a_spare_both_stop() {
+    let mut world = with_snapshot(World::default());
+    world.unlink(1, 2);
+    world.unlink(1, 3);
+    world.link(COPY, 1);
+    assert_eq!(world.put_number(1, "key", 1), Some((1, true)));
+    world.start_spare(5);
+    world.link(5, COPY);
+    world.link(5, 3);
+    assert_eq!(refused(&mut world), [3, COPY]);
+}
+
 #[test]
 fn a_displaced_original_repeats_its_notice() {
     let mut world = with_snapshot(World::default());

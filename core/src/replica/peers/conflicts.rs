@@ -25,9 +25,14 @@ pub(crate) fn copy_advice(seat: Seat, has_voted: bool) -> String {
         true => "Each copy may lack votes of the other, so",
         false => "This process has not voted: if the original still runs, leave this one stopped. Otherwise",
     };
+    let without_quorum = match cfg!(target_family = "wasm") {
+        // The CLI cannot read the stores of JavaScript.
+        true => "restart only the copy that has served clients, and run `paxoskv check`",
+        false => "stop all nodes and run `paxoskv restore --from-stores` on their directories",
+    };
     format!(
         "{}. {state} stop both, run `paxoskv replace {}`, and start one node with an empty data directory. Without a \
-         quorum, stop all nodes and run `paxoskv restore --from-stores` on their directories",
+         quorum, {without_quorum}",
         runs_twice(seat),
         seat.get()
     )
@@ -108,15 +113,16 @@ impl Peers {
     ) {
         // A peer that this seat has accepted may have voted.
         conflict.stops_both |= self.greeted().any(|(_, _, hello)| hello.claim == Some(conflict.run.claim));
-        if self.conflicts.contains(&conflict) {
+        if !self.remember(conflict) {
             return;
         }
-        if self.conflicts.len() == MAX_CONFLICTS {
-            self.conflicts.remove(0);
-        }
-        self.conflicts.push(conflict);
         let reason = runs_twice(conflict.run.claim.seat);
-        log_refusal(conflict.run);
+        // Otherwise this may be old news for a seat that has just started.
+        if conflict.stops_both
+            || self.links.keys().any(|link| self.reporter(cx, *link) == Some(conflict.run.claim))
+        {
+            log_refusal(conflict.run);
+        }
         for link in self.links() {
             let (is_party, is_greeted) = (self.is_party(cx, link, &conflict), self.hello(link).is_some());
             if is_party || is_greeted {
@@ -125,6 +131,29 @@ impl Peers {
             // If the notice is lost, the peer dials again and gets another.
             if is_party && is_greeted && conflict.stops_both {
                 self.close(cx, membership, link, CloseReason::Faulty(reason.clone()));
+            }
+        }
+    }
+
+    /// Returns whether the conflict is new.
+    pub(super) fn remember(&mut self, conflict: Conflict) -> bool {
+        if self.conflicts.contains(&conflict) {
+            return false;
+        }
+        if self.conflicts.len() == MAX_CONFLICTS {
+            self.conflicts.remove(0);
+        }
+        self.conflicts.push(conflict);
+        true
+    }
+
+    /// Sends a new peer the conflicts whose rival goes on. The peer may be the only seat that has accepted the stopped
+    /// run, and so the only one to know that the rival has to stop too.
+    pub(super) fn share_conflicts(&self, cx: &mut Context, link: LinkId) {
+        for conflict in self.conflicts.iter().filter(|conflict| !conflict.stops_both) {
+            if self.own_run(cx) == Some(conflict.rival) || self.known_runs().any(|run| *run == conflict.rival)
+            {
+                self.send_conflict(cx, link, *conflict);
             }
         }
     }
@@ -145,8 +174,9 @@ impl Peers {
             }
             return true;
         }
-        let mut is_stopped = false;
-        for conflict in &self.conflicts {
+        let (me, mut is_stopped) = (self.own_run(cx), false);
+        // This process may itself be the copy, so its refutations do not overrule a report.
+        for conflict in self.conflicts.iter().filter(|conflict| Some(conflict.rival) != me) {
             is_stopped |= conflict.stops(&peer);
             let reports_stopped = self.hello(link).is_some() && linked.iter().any(|run| conflict.stops(run));
             if conflict.stops(&peer) || reports_stopped {

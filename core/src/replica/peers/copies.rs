@@ -64,7 +64,7 @@ impl Peers {
     }
 
     /// The runs that this node or one of its peers is linked to.
-    fn known_runs(&self) -> impl Iterator<Item = &Run> {
+    pub(super) fn known_runs(&self) -> impl Iterator<Item = &Run> {
         self.reports().flat_map(|(_, report)| report.linked.iter().chain([&report.own]))
     }
 
@@ -193,12 +193,13 @@ impl Peers {
         }
         if is_first {
             self.send_runs(cx, &self.greeted_links());
+            self.share_conflicts(cx, link);
         }
     }
 
     /// Handles the report of another process on this store. What two processes without votes cannot settle is left to
     /// the seats.
-    fn meet_rival(&self, cx: &mut Context, link: LinkId, me: Run, peer: Run, linked: &[Run]) {
+    fn meet_rival(&mut self, cx: &mut Context, link: LinkId, me: Run, peer: Run, linked: &[Run]) {
         let (has_voted, is_vetted) = (cx.outbox.has_voted(), self.vets(cx, link));
         let has_served = has_voted || !self.accepted_by.is_empty();
         match peer.claim.opening.cmp(&me.claim.opening) {

@@ -42,7 +42,7 @@ pub(crate) struct Peers {
     nonce: u64,
     /// For each seat, the latest process that has reported this one as its peer.
     accepted_by: Vec<Run>,
-    /// The latest conflicts between copies of other stores.
+    /// The latest conflicts between copies of other stores, and the successors that this process has refuted.
     conflicts: Vec<Conflict>,
     /// The conflict over which this process has resigned. It then accepts no peer, and stops once one confirms it.
     resigned: Option<Conflict>,

@@ -103,8 +103,9 @@ impl Peers {
     }
 
     /// Reports a successor as a copy. The outbox holds that for a batch, which fails if the store was taken over.
-    pub(super) fn refute(&self, cx: &mut Context, asker: LinkId, me: Run, successor: Run) {
+    pub(super) fn refute(&mut self, cx: &mut Context, asker: LinkId, me: Run, successor: Run) {
         let conflict = Conflict { run: successor, rival: me, stops_both: false };
+        self.remember(conflict);
         for link in self.links() {
             if link == asker || self.hello(link).is_some() {
                 self.send_conflict(cx, link, conflict);
