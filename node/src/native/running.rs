@@ -24,6 +24,7 @@ use paxoskv_core::{Builder, Cluster, Error, NoTimer, Seat, Storage};
 use paxoskv_transport_ws::{Guard, Tls, WsConfig, WsTransport};
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
+use tokio::task::JoinSet;
 use tokio::time::timeout;
 #[cfg(feature = "disk")]
 use tracing::info;
@@ -131,7 +132,14 @@ impl NativeNode {
         let doors = Arc::new(Doors { guard, requests: Semaphore::new(REQUESTS as usize) });
         // Merge the routes last, so that their fallback handles unknown paths.
         let app = route.merge(routes.layer(from_fn_with_state(Arc::clone(&doors), check)));
-        let reporter = seat.map(|_| tokio::spawn(problems::report(cluster.clone(), tls.clone(), is_full)));
+        let mut helpers = JoinSet::new();
+        if seat.is_some() {
+            helpers.spawn(problems::report(cluster.clone(), tls.clone(), is_full));
+        }
+        #[cfg(feature = "disk")]
+        if let Some(folder) = folder.clone() {
+            helpers.spawn(super::copied::mark_once_found(cluster.clone(), folder));
+        }
         let server = listener.map(|listener| tokio::spawn(budget.server(tls).serve(listener, app)));
         let (ended, end) = watch::channel(None);
         let resources = Resources { server, multiaddrs: listeners, folder: folder.clone() };
@@ -139,7 +147,7 @@ impl NativeNode {
         tokio::spawn(async move {
             // The result is sent even if the driver panics. The node then counts as closed.
             let result = tokio::spawn(loader.drive(Box::pin(driver))).await.unwrap_or(Err(Error::Closed));
-            reporter.inspect(|task| task.abort());
+            drop(helpers);
             resources.free(&handle).await;
             ended.send_replace(Some(result));
         });

@@ -30,10 +30,8 @@ impl Resources {
     /// The node's driver must have stopped.
     pub(crate) async fn free(self, node: &Cluster) {
         #[cfg(feature = "disk")]
-        if let Some(folder) = self.folder.clone().filter(|_| node.counters().is_copied) {
-            // There is no refusal yet if the node was shut down while it notified the seats.
-            let refusal = node.refused().now_or_never().unwrap_or(Error::Closed);
-            tokio::task::spawn_blocking(move || super::copied::mark(&folder, &refusal)).await.ok();
+        if let Some(folder) = &self.folder {
+            super::copied::mark_if_found(node, folder).await;
         }
         if let Some(server) = self.server {
             server.abort();
