@@ -2,7 +2,7 @@
 
 mod founders;
 mod large_transfer;
-mod refusals;
+pub(crate) mod refusals;
 mod replacing;
 mod resizing;
 mod tickets;

@@ -66,7 +66,7 @@ fn a_second_process_for_a_taken_seat() {
     cluster.unharmed();
 }
 
-fn copy_folder(cluster: &Cluster, seat: u8) -> PathBuf {
+pub(crate) fn copy_folder(cluster: &Cluster, seat: u8) -> PathBuf {
     let copy = cluster.folder().join("copy");
     std::fs::create_dir(&copy).expect("a folder");
     for file in std::fs::read_dir(cluster.data(seat)).expect("a folder") {

@@ -1,5 +1,6 @@
 //! Upgrades from the previous release.
 
+mod copies;
 mod seats;
 mod skipping;
 mod ttl;
