@@ -19,6 +19,9 @@ pub(super) enum Fault {
     Kill,
     /// The disk is full: every write fails until recovery.
     Full,
+    /// The disk is full until a writer waits for space, and a refused write is left half done. A power cut follows
+    /// this many operations later.
+    Shortage(usize),
     /// Syncs fail. As on Linux, the data stays readable from the page cache, and a later sync does not retry it.
     SyncFails,
 }
@@ -37,6 +40,8 @@ struct State {
     /// The number of writes that direct I/O would refuse.
     misaligned: usize,
     fault: Option<(usize, Fault)>,
+    /// The number of shortages that a writer has waited out.
+    waits: usize,
     /// Renaming a file to a name with this suffix fails.
     forbidden: Option<String>,
     /// A file's name, and the bytes that it holds after its next read.
@@ -81,6 +86,10 @@ impl Faulty {
     /// The number of attempted write operations.
     pub(super) fn steps(&self) -> usize {
         self.state().steps
+    }
+
+    pub(super) fn waits(&self) -> usize {
+        self.state().waits
     }
 
     pub(super) fn misaligned(&self) -> usize {
@@ -163,7 +172,9 @@ impl State {
     fn step(&mut self) -> io::Result<()> {
         self.steps += 1;
         match self.fault {
-            Some((at, Fault::Full)) if self.steps > at => Err(io::ErrorKind::StorageFull.into()),
+            Some((at, Fault::Full | Fault::Shortage(_))) if self.steps > at => {
+                Err(io::ErrorKind::StorageFull.into())
+            }
             _ => Ok(()),
         }
     }
@@ -189,6 +200,13 @@ impl State {
 impl Disk for Faulty {
     fn place(&self, name: &str) -> String {
         format!("the test's disk/{name}")
+    }
+
+    fn wait_for_space(&self, _bytes: u64) -> bool {
+        let mut state = self.state();
+        let Some((_, Fault::Shortage(steps))) = state.fault else { return false };
+        (state.fault, state.waits) = (Some((state.steps + steps, Fault::PowerCut)), state.waits + 1);
+        true
     }
 
     fn names(&self) -> io::Result<Vec<String>> {
@@ -267,15 +285,20 @@ impl Output for Handle {
     fn write_at(&mut self, at: u64, bytes: &[u8]) -> io::Result<()> {
         let mut state = self.disk.state();
         state.ended()?;
-        state.step()?;
+        let result = state.step();
         let is_aligned =
             [at as usize, bytes.len(), bytes.as_ptr().addr()].iter().all(|n| n.is_multiple_of(BLOCK));
         state.misaligned += usize::from(!is_aligned);
+        let bytes = match (&result, state.fault) {
+            (Ok(()), _) => bytes,
+            (Err(_), Some((_, Fault::Shortage(_)))) => &bytes[..bytes.len() / 2],
+            (Err(_), _) => return result,
+        };
         let (file, range) = (&mut state.files[self.file], at as usize..at as usize + bytes.len());
         file.now.resize(file.now.len().max(range.end), 0);
         file.now[range.clone()].copy_from_slice(bytes);
         file.dirty.push(range);
-        state.ended()
+        result.and(state.ended())
     }
 
     fn sync(&mut self) -> io::Result<()> {

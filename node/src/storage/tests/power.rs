@@ -91,6 +91,30 @@ fn acknowledged_batches_survive_all_faults_in_any_order() {
 }
 
 #[test]
+#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
+fn acknowledged_batches_survive_a_wait_for_space() {
+    many_runs(100, &[0, 1, 2, 5, 20].map(Fault::Shortage), 600);
+}
+
+#[test]
+fn a_refused_write_is_repeated_once_there_is_space() {
+    // The second batch is appended to the segment, or needs a new one.
+    for length in [3_000, 40_000] {
+        let disk = Faulty::default();
+        let mut store = store_with(&disk, realistic());
+        let opening = store.open().unwrap().opening;
+        let [first, second] =
+            [(b"a", 10), (b"b", length)].map(|(key, n)| batch(opening, &[(key, &vec![1; n])], &[]));
+        store.apply(&first).unwrap();
+        disk.fail_after(0, Fault::Shortage(1_000));
+        store.apply(&second).unwrap();
+        assert_eq!(disk.waits(), 1);
+        disk.recover(&mut Rng::with_seed(0));
+        assert!(super::content(&disk).unwrap() == after(&after(&Records::new(), &first), &second));
+    }
+}
+
+#[test]
 #[ignore = "long"]
 fn acknowledged_batches_survive_more_seeds() {
     many_runs(2000, &[Fault::PowerCut], 10_000);
