@@ -4,7 +4,7 @@ use std::future::IntoFuture;
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use paxoskv_core::{BucketKind, Cluster, Error, KeyVersion, SwapId};
+use paxoskv_core::{BucketKind, Cluster, Error, Generation, KeyVersion, SwapId};
 
 use paxoskv_support::virtual_time::{World, test};
 
@@ -124,6 +124,24 @@ fn a_swap_of_a_future_version_checks_the_ttl() {
     let version = world.run(node.set("k", &1).ttl(TTL)).unwrap().version();
     let swapped = world.run(node.swap("k", KeyVersion { revision: 1, ..version }, &2).ttl(2 * TTL));
     assert_eq!(swapped.unwrap_err().code(), "InvalidArgument");
+}
+
+#[test]
+fn a_swap_does_not_win_a_key_that_it_has_not_checked() {
+    for rival_ttl in [None, Some(TTL / 2)] {
+        let (mut world, [near, _two, _three, far]) = start();
+        world.pass(3 * SECOND);
+        world.network.intercept(|from, _, _| u32::from(from == "observer") * SECOND / 2);
+        let first = KeyVersion { generation: Generation(0), revision: 0 };
+        let swap = world.begin(far.swap("k", first, &2).ttl(TTL));
+        // The swap has read a vacant key.
+        world.pass(SECOND / 2 + 10 * DELAY);
+        let set = near.set("k", &1);
+        world.run(if let Some(ttl) = rival_ttl { set.ttl(ttl) } else { set }).unwrap();
+        world.pass(2 * SECOND);
+        assert_eq!(world.run(near.get("k")).unwrap().unwrap().value(), Ok(1));
+        assert_eq!(swap.take(), Ok(None));
+    }
 }
 
 #[test]

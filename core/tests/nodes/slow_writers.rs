@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
+use futures::future::abortable;
 use paxoskv_core::{Cluster, KeyVersion, Timer};
 
 use paxoskv_support::virtual_time::{World, test};
@@ -42,6 +43,37 @@ fn an_observers_queued_write_survives_an_erase() {
         world.run(nodes[0].erase("key")).unwrap();
         world.pass(1_000 * MS);
         set.take().unwrap();
+    }
+}
+
+#[test]
+fn a_queued_write_outlasts_its_ttl() {
+    for (is_erased, is_update) in [(false, false), (false, true), (true, false), (true, true)] {
+        let (mut world, [slow, _two, _three, writer]) = cluster(MS);
+        let ttl = 1_000 * MS;
+        world.run(writer.set("key", &0).ttl(ttl)).unwrap();
+        let session = world.run(writer.owner("key")).unwrap().unwrap();
+        let (renewer, timer) = (writer.clone(), world.timer.clone());
+        let (renewals, stop) = abortable(async move {
+            while renewer.renew_session(session).await.is_ok() {
+                timer.sleep_micros(300_000).await;
+            }
+        });
+        world.begin(renewals);
+        let before = give_turn(&mut world, &slow, &writer).generation;
+        stop.abort();
+        if is_erased {
+            world.run(slow.erase("key")).unwrap();
+        }
+        let began = world.timer.now();
+        let written = match is_update {
+            true => world.run(writer.update("key", |_| 2).ttl(ttl)),
+            false => world.run(writer.set("key", &2).ttl(ttl)),
+        };
+        assert!(world.timer.now() - began > 2 * ttl, "the write has not waited");
+        assert_eq!(written.unwrap().generation() > before, is_erased);
+        world.pass(2 * ttl);
+        assert_eq!(world.run(writer.get("key")), Ok(None));
     }
 }
 

@@ -7,8 +7,9 @@ use std::time::{Duration, SystemTime};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::sliding::Sliding;
+use super::sliding::swap::SlidingSwap;
 use super::sliding::write::SlidingWrite;
-use super::sliding::{self, Sliding};
 use crate::api::call::{BoxFuture, Caller, Limit, Target, Try, bucket_method, check_size, timeout_method};
 use crate::api::{Chosen, Cluster, Found, IntoKey, IntoValue, Put, Session};
 use crate::types::{Bucket, Error, KeyVersion, SessionId, Value};
@@ -138,7 +139,9 @@ impl IntoFuture for Swap {
                 let call = self.caller.clone().begin();
                 self.caller.limit = Limit::Until(call.due);
                 let (id, value) = (call.key_id(self.target.clone())?, self.value.clone()?);
-                sliding::swap::run(call, id, self.version, value, sliding, self.into_future()).await
+                let is_retry = self.identified.as_ref().is_some_and(|attempt| attempt.is_retry);
+                let swap = SlidingSwap { call, id, expected: self.version, value, sliding, is_retry };
+                swap.run(self.into_future()).await
             });
         }
         if let Some(attempt) = self.identified.take() {

@@ -1,7 +1,11 @@
 //! Opening and renewing TTL sessions (`docs/internals/protocol.md#ttl-sessions`).
 
+use std::convert::Infallible;
+use std::pin::pin;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use futures::future::{Either, select};
 
 use crate::api::Cluster;
 use crate::api::call::{Call, check_size, unexpected};
@@ -125,6 +129,21 @@ impl Renewal {
 
     pub(in crate::api) fn next_at(&self) -> Moment {
         self.sent.after(self.ttl() / 3)
+    }
+
+    /// Renews the session while `write` runs, which can wait in its key's queue for longer than the TTL.
+    pub(in crate::api) async fn during<T>(&mut self, call: &Call, write: impl Future<Output = T>) -> T {
+        match select(pin!(write), Box::pin(self.renew_until_failure(call))).await {
+            Either::Left((written, _)) => written,
+            Either::Right((_, write)) => write.await,
+        }
+    }
+
+    async fn renew_until_failure(&mut self, call: &Call) -> Result<Infallible, Error> {
+        loop {
+            call.cluster.shared.sleep_until(self.next_at().steady).await?;
+            *self = Self::renew(call, self.id, Some(self.state.clone())).await?;
+        }
     }
 
     /// Renews the session until it has ended, and publishes its state under `key`.

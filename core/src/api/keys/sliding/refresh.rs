@@ -3,6 +3,8 @@
 //! The renewal normally comes first, so that no reader sees the new value expire by the old time. But it cannot be
 //! undone, so it follows a write that the quota may refuse. The TTL changes only once the write has won.
 
+use std::pin::pin;
+
 use super::{Sliding, own_session};
 use crate::api::call::Call;
 use crate::api::found::{Chosen, Found};
@@ -53,6 +55,19 @@ impl<'a> Refresh<'a> {
             }
         }
         Err(Error::invalid("this key exists with another ttl: add the option that changes the ttl"))
+    }
+
+    /// Runs the write, and completes it if it wins.
+    pub(super) async fn write(
+        &mut self,
+        write: impl Future<Output = Result<Option<Chosen>, Error>>,
+    ) -> Result<Option<Chosen>, Error> {
+        let write = pin!(write);
+        let written = match &mut self.renewal {
+            Some(renewal) => renewal.during(self.call, write).await,
+            None => write.await,
+        };
+        self.after_write(written).await
     }
 
     /// Completes a write that has won. No error may claim that a call which has renewed or written had no effect.

@@ -3,42 +3,60 @@
 use super::refresh::Refresh;
 use super::{Mismatch, Sliding};
 use crate::api::call::{BoxFuture, Call, check_size};
-use crate::api::found::Chosen;
-use crate::types::{Error, KeyId, KeyVersion, Value};
+use crate::api::found::{Chosen, State};
+use crate::types::{Effect, Error, KeyId, KeyVersion, Value};
 use crate::wire::Op;
 
-/// `swap` is the same swap without the TTL. It runs even if it is outdated, to get its turn or find its receipt.
-pub(in crate::api::keys) async fn run(
-    call: Call,
-    id: KeyId,
-    expected: KeyVersion,
-    value: Value,
-    mut sliding: Sliding,
-    swap: BoxFuture<Option<Chosen>>,
-) -> Result<Option<Chosen>, Error> {
-    sliding.check(true)?;
-    check_size("value", value.cbor().len(), call.cluster.shared.settings.max_value)?;
-    let mut refresh = None;
-    match call.state(Op::Get { id }).await?.found {
-        Some(found) if found.version() == expected => {
-            refresh.insert(Refresh::new(&call, &found, sliding)?).before_write(&found, &value).await?;
+/// See the [module](self).
+pub(in crate::api::keys) struct SlidingSwap {
+    pub(in crate::api::keys) call: Call,
+    pub(in crate::api::keys) id: KeyId,
+    pub(in crate::api::keys) expected: KeyVersion,
+    pub(in crate::api::keys) value: Value,
+    pub(in crate::api::keys) sliding: Sliding,
+    /// Whether an earlier try may still be under way.
+    pub(in crate::api::keys) is_retry: bool,
+}
+
+impl SlidingSwap {
+    /// `swap` is the same swap without the TTL. It runs even if it is outdated, to get its turn or find its receipt.
+    pub(in crate::api::keys) async fn run(
+        self,
+        swap: BoxFuture<Option<Chosen>>,
+    ) -> Result<Option<Chosen>, Error> {
+        let Self { call, id, expected, value, mut sliding, is_retry } = self;
+        sliding.check(true)?;
+        check_size("value", value.cbor().len(), call.cluster.shared.settings.max_value)?;
+        let State { found, generation, .. } = call.state(Op::Get { id: id.clone() }).await?;
+        // The TTL of an entry that does not exist yet cannot be checked, so the swap loses as of the read.
+        if generation < expected.generation || generation == expected.generation && found.is_none() {
+            if is_retry {
+                return Err(Error::Timeout { effect: Effect::Unknown });
+            }
+            return Ok(found.map(|found| Chosen::new(id.to_key(), found.entry().clone(), generation, false)));
         }
-        // A late retry must not cut the time of the writes that have followed its first try.
-        Some(found) if found.version() > expected.next() && sliding.on_mismatch == Mismatch::Replace => {
-            sliding.on_mismatch = Mismatch::Extend;
+        match found {
+            Some(found) if found.version() == expected => {
+                let mut refresh = Refresh::new(&call, &found, sliding)?;
+                refresh.before_write(&found, &value).await?;
+                return refresh.write(swap).await;
+            }
+            // A late retry must not cut the time of the writes that have followed its first try.
+            Some(found) if found.version() > expected.next() && sliding.on_mismatch == Mismatch::Replace => {
+                sliding.on_mismatch = Mismatch::Extend;
+            }
+            // The key may yet reach the version, and a refusal must precede the write.
+            Some(found) if found.version() < expected => {
+                Box::pin(Refresh::new(&call, &found, sliding)?.check_ttl(false)).await?
+            }
+            _ => {}
         }
-        // The key may yet reach the version, and a refusal must precede the write.
-        Some(found) if found.version() < expected => {
-            Box::pin(Refresh::new(&call, &found, sliding)?.check_ttl(false)).await?
+        match swap.await? {
+            // An earlier try has won, and may have stopped there.
+            Some(chosen) if chosen.won() => {
+                Refresh::new(&call, chosen.found(), sliding)?.after_write(Ok(Some(chosen))).await
+            }
+            lost => Ok(lost),
         }
-        _ => {}
     }
-    let written = swap.await;
-    let mut refresh = match (refresh, &written) {
-        (Some(refresh), _) => refresh,
-        // An earlier try has won, and may have stopped there.
-        (None, Ok(Some(chosen))) if chosen.won() => Refresh::new(&call, chosen.found(), sliding)?,
-        (None, _) => return written,
-    };
-    refresh.after_write(written).await
 }

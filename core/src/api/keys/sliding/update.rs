@@ -16,8 +16,7 @@ impl SlidingWrite<'_> {
                 // A function that fails must not renew the key.
                 let value = change(Some(&found))?;
                 refresh.before_write(&found, &value).await?;
-                let written = self.update_from(&found, value, change).await;
-                if let Some(chosen) = refresh.after_write(written).await? {
+                if let Some(chosen) = refresh.write(self.update_from(&found, value, change)).await? {
                     return Ok(chosen);
                 }
             }

@@ -48,8 +48,7 @@ impl<'a> SlidingWrite<'a> {
                 }
                 let mut refresh = Refresh::new(self.call, &found, self.sliding)?;
                 refresh.before_write(&found, value).await?;
-                let written = set_from(self.call, self.id, found, value).await;
-                if let Some(chosen) = refresh.after_write(written).await? {
+                if let Some(chosen) = refresh.write(set_from(self.call, self.id, found, value)).await? {
                     return Ok(chosen);
                 }
             }
@@ -66,7 +65,7 @@ impl<'a> SlidingWrite<'a> {
 
     pub(super) async fn create(&mut self, value: Value) -> Result<Chosen, Error> {
         let now = self.call.cluster.shared.published.moment();
-        let session = match self.unused.take() {
+        let mut session = match self.unused.take() {
             Some(unused) if now.is_before(unused.next_at()) => unused,
             _ => Renewal::open(self.call, self.sliding.ttl, None, Purpose::Key).await?,
         };
@@ -75,7 +74,7 @@ impl<'a> SlidingWrite<'a> {
         leases.push(session.id.lease());
         leases.push(Lease::own_latch(request));
         let entry = Entry { value, leases: each_once(leases), request }.into_mutable();
-        let created = put(self.call, self.id.clone(), entry, None, true).await;
+        let created = session.during(self.call, put(self.call, self.id.clone(), entry, None, true)).await;
         // After any other error the key may exist, and another set may already rely on the session.
         if matches!(created.as_ref().map(Chosen::won), Ok(false) | Err(Error::StoreFull { .. })) {
             self.unused = Some(session);
