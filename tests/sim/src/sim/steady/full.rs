@@ -1,4 +1,5 @@
-//! A store that keys fill, most of them with a TTL. Locks and heartbeats go on, and refused writes have no effect.
+//! A store that keys fill, most of them with a TTL. Locks and heartbeats go on, refused writes have no effect,
+//! and an erase by prefix makes room.
 
 use paxoskv_core::{Cluster, Error};
 use paxoskv_support::dice::Dice;
@@ -22,10 +23,11 @@ pub(super) fn check(seed: u64) -> Result<(), String> {
     fleet.world.run(any().set("heartbeat", "up").ttl(long)).map_err(failed("the first set"))?;
     // About half of these fit.
     for key in 0..300 {
+        let name = format!("filler/{key}");
         let result = match key % 3 {
-            0 => fleet.world.run(any().put(&key, &1)),
-            1 => fleet.world.run(any().set(&key, &1).ttl(long)),
-            _ => fleet.world.run(any().update(&key, |_| 1).ttl(long)),
+            0 => fleet.world.run(any().put(&name, &1)),
+            1 => fleet.world.run(any().set(&name, &1).ttl(long)),
+            _ => fleet.world.run(any().update(&name, |_| 1).ttl(long)),
         };
         if !matches!(result, Ok(_) | Err(Error::StoreFull { .. })) {
             return result.map(drop).map_err(failed("a write"));
@@ -40,8 +42,11 @@ pub(super) fn check(seed: u64) -> Result<(), String> {
         }
         fleet.pass(SECOND);
     }
-    match fleet.world.run(any().get("heartbeat")).map_err(failed("a get"))? {
-        Some(_) => Err("refused sets keep a key alive".into()),
-        None => Ok(()),
+    if fleet.world.run(any().get("heartbeat")).map_err(failed("a get"))?.is_some() {
+        return Err("refused sets keep a key alive".into());
     }
+    fleet.world.run(any().erase_prefix("filler/")).map_err(failed("an erase by prefix"))?;
+    fleet.pass(5 * SECOND);
+    let written = fleet.world.run(any().set("new", &"x".repeat(QUOTA as usize / 10)).ttl(long));
+    written.map(drop).map_err(|error| format!("an erase by prefix makes no room: {error}"))
 }
