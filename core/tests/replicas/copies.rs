@@ -182,6 +182,25 @@ fn a_refused_snapshot_does_not_trouble_later_links() {
 }
 
 #[test]
+fn seats_with_full_lists_of_conflicts_go_quiet() {
+    let mut world = World::new();
+    for boot in 0..=64 {
+        if boot == 64 {
+            world.unlink(1, 2);
+            world.unlink(1, 3);
+        }
+        world.copy_disk(3, COPY);
+        world.start_duplicate(COPY, 3);
+        world.link(COPY, 2);
+    }
+    world.log = Some(Vec::new());
+    world.link_all(&[1, 2, 3]);
+    let is_notice = |(_, message): &(u8, Message)| matches!(message, Message::Copied { .. });
+    assert!(world.log.take().unwrap().into_iter().filter(is_notice).count() < 64);
+    assert_eq!(refused(&mut world), [COPY; 65]);
+}
+
+#[test]
 fn copies_that_share_only_a_spare_both_stop() {
     let mut world = with_snapshot(World::default());
     world.unlink(1, 2);

@@ -15,6 +15,9 @@ use crate::wire::{Conflict, Message, Run};
 /// The most conflicts that a seat remembers.
 const MAX_CONFLICTS: usize = 64;
 
+/// The most that it sends on a new link. Two full lists that differ would evict and return their entries for ever.
+const MAX_SHARED: usize = 4;
+
 pub(super) fn runs_twice(seat: Seat) -> String {
     format!("{seat} is running twice: its data directory was copied")
 }
@@ -150,9 +153,12 @@ impl Peers {
     /// Sends a new peer the conflicts whose rival goes on. The peer may be the only seat that has accepted the stopped
     /// run, and so the only one to know that the rival has to stop too.
     pub(super) fn share_conflicts(&self, cx: &mut Context, link: LinkId) {
-        for conflict in self.conflicts.iter().filter(|conflict| !conflict.stops_both) {
-            if self.own_run(cx) == Some(conflict.rival) || self.known_runs().any(|run| *run == conflict.rival)
-            {
+        for conflict in self.conflicts.iter().rev().take(MAX_SHARED) {
+            let rival = conflict.rival;
+            let is_running = self.own_run(cx) == Some(rival) || self.known_runs().any(|run| *run == rival);
+            // The rival's next start can have the claim of the stopped run, and must not be taken for it.
+            let has_restarted = self.known_opening(rival.claim.store) > Some(rival.claim.opening);
+            if !conflict.stops_both && is_running && !has_restarted {
                 self.send_conflict(cx, link, *conflict);
             }
         }
