@@ -132,14 +132,7 @@ impl NativeNode {
         let doors = Arc::new(Doors { guard, requests: Semaphore::new(REQUESTS as usize) });
         // Merge the routes last, so that their fallback handles unknown paths.
         let app = route.merge(routes.layer(from_fn_with_state(Arc::clone(&doors), check)));
-        let mut helpers = JoinSet::new();
-        if seat.is_some() {
-            helpers.spawn(problems::report(cluster.clone(), tls.clone(), is_full));
-        }
-        #[cfg(feature = "disk")]
-        if let Some(folder) = folder.clone() {
-            helpers.spawn(super::copied::mark_once_found(cluster.clone(), folder));
-        }
+        let monitors = seat.map(|_| monitor_seat(&cluster, &tls, is_full, folder.as_deref()));
         let server = listener.map(|listener| tokio::spawn(budget.server(tls).serve(listener, app)));
         let (ended, end) = watch::channel(None);
         let resources = Resources { server, multiaddrs: listeners, folder: folder.clone() };
@@ -147,7 +140,7 @@ impl NativeNode {
         tokio::spawn(async move {
             // The result is sent even if the driver panics. The node then counts as closed.
             let result = tokio::spawn(loader.drive(Box::pin(driver))).await.unwrap_or(Err(Error::Closed));
-            drop(helpers);
+            drop(monitors);
             resources.free(&handle).await;
             ended.send_replace(Some(result));
         });
@@ -269,6 +262,22 @@ impl NativeNode {
         let result = end.wait_for(Option::is_some).await.map(|result| (*result).clone());
         result.ok().flatten().unwrap_or(Err(Error::Closed))
     }
+}
+
+/// Starts the tasks that watch over a seat. Dropping the result aborts them.
+fn monitor_seat(
+    cluster: &Cluster,
+    tls: &Tls,
+    is_full: Arc<AtomicBool>,
+    _folder: Option<&Path>,
+) -> JoinSet<()> {
+    let mut tasks = JoinSet::new();
+    tasks.spawn(problems::report(cluster.clone(), tls.clone(), is_full));
+    #[cfg(feature = "disk")]
+    if let Some(folder) = _folder {
+        tasks.spawn(super::copied::mark_once_found(cluster.clone(), folder.to_owned()));
+    }
+    tasks
 }
 
 fn entropy() -> Result<[u8; 32], StartError> {
