@@ -25,9 +25,9 @@ extern "C" {
 
 /// The package is built without logs, so the warning of a fallback goes to the console.
 fn warn_once(text: &str) {
-    thread_local!(static WARNED: RefCell<String> = const { RefCell::new(String::new()) });
-    if !WARNED.with_borrow(|warned| warned.contains(text)) {
-        WARNED.with_borrow_mut(|warned| warned.push_str(text));
+    thread_local!(static WARNED: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) });
+    if !WARNED.with_borrow(|warned| warned.iter().any(|earlier| earlier == text)) {
+        WARNED.with_borrow_mut(|warned| warned.push(text.to_owned()));
         warn(&format!("paxoskv: {text}"));
     }
 }
