@@ -45,6 +45,8 @@ pub(crate) fn shrink(file: &Path) -> Result<(), String> {
         write(&cached_key, "")?;
         npm::install_tools()?;
         wasm_opt(OPTIONS, file, &cached)?;
+        // A second round simplifies what the first has inlined.
+        wasm_opt(OPTIONS, &cached, &cached)?;
         let mut module = fs::read(&cached).map_err(failed(&cached))?;
         function_order::add_names(&mut module).map_err(|error| format!("{}: {error}", cached.display()))?;
         write(&cached, module)?;

@@ -1,11 +1,10 @@
 //! Opening and renewing TTL sessions (`docs/internals/protocol.md#ttl-sessions`).
 
-use std::convert::Infallible;
-use std::pin::pin;
+use std::future::{pending, poll_fn};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use futures::future::{Either, select};
+use futures::future::{BoxFuture, FutureExt};
 
 use crate::api::Cluster;
 use crate::api::call::{Call, check_size, unexpected};
@@ -132,18 +131,32 @@ impl Renewal {
     }
 
     /// Renews the session while `write` runs, which can wait in its key's queue for longer than the TTL.
-    pub(in crate::api) async fn during<T>(&mut self, call: &Call, write: impl Future<Output = T>) -> T {
-        match select(pin!(write), Box::pin(self.renew_until_failure(call))).await {
-            Either::Left((written, _)) => written,
-            Either::Right((_, write)) => write.await,
-        }
+    pub(in crate::api) async fn during<T>(
+        &mut self,
+        call: &Call,
+        mut write: impl Future<Output = T> + Unpin,
+    ) -> T {
+        let mut renewals = self.renew_for_ever(call);
+        poll_fn(|cx| {
+            let written = write.poll_unpin(cx);
+            if written.is_pending() {
+                _ = renewals.poll_unpin(cx);
+            }
+            written
+        })
+        .await
     }
 
-    async fn renew_until_failure(&mut self, call: &Call) -> Result<Infallible, Error> {
-        loop {
-            call.cluster.shared.sleep_until(self.next_at().steady).await?;
-            *self = Self::renew(call, self.id, Some(self.state.clone())).await?;
-        }
+    /// Never resolves. If a renewal fails, the write meets the same trouble and reports it.
+    fn renew_for_ever<'a>(&'a mut self, call: &'a Call) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            while call.cluster.shared.sleep_until(self.next_at().steady).await.is_ok()
+                && let Ok(renewed) = Self::renew(call, self.id, Some(self.state.clone())).await
+            {
+                *self = renewed;
+            }
+            pending().await
+        })
     }
 
     /// Renews the session until it has ended, and publishes its state under `key`.

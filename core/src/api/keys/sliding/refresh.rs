@@ -3,7 +3,7 @@
 //! The renewal normally comes first, so that no reader sees the new value expire by the old time. But it cannot be
 //! undone, so it follows a write that the quota may refuse. The TTL changes only once the write has won.
 
-use std::pin::pin;
+use std::pin::Pin;
 
 use super::{Sliding, own_session};
 use crate::api::call::Call;
@@ -13,6 +13,9 @@ use crate::api::session::renewal::{Renewal, read_for_swap};
 use crate::codec::decode;
 use crate::types::{Effect, Error, SessionId, SessionInfo, Usage, Value};
 use crate::wire::{Op, Outcome, Report};
+
+/// A write of the key's value. One type for all keeps the WebAssembly small.
+type Write<'a> = Pin<&'a mut (dyn Future<Output = Result<Option<Chosen>, Error>> + Send + 'a)>;
 
 /// See the [module](self).
 pub(super) struct Refresh<'a> {
@@ -58,11 +61,7 @@ impl<'a> Refresh<'a> {
     }
 
     /// Runs the write, and completes it if it wins.
-    pub(super) async fn write(
-        &mut self,
-        write: impl Future<Output = Result<Option<Chosen>, Error>>,
-    ) -> Result<Option<Chosen>, Error> {
-        let write = pin!(write);
+    pub(super) async fn write(&mut self, write: Write<'_>) -> Result<Option<Chosen>, Error> {
         let written = match &mut self.renewal {
             Some(renewal) => renewal.during(self.call, write).await,
             None => write.await,

@@ -22,7 +22,7 @@ impl SlidingSwap {
     /// `swap` is the same swap without the TTL. It runs even if it is outdated, to get its turn or find its receipt.
     pub(in crate::api::keys) async fn run(
         self,
-        swap: BoxFuture<Option<Chosen>>,
+        mut swap: BoxFuture<Option<Chosen>>,
     ) -> Result<Option<Chosen>, Error> {
         let Self { call, id, expected, value, mut sliding, is_retry } = self;
         sliding.check(true)?;
@@ -39,7 +39,7 @@ impl SlidingSwap {
             Some(found) if found.version() == expected => {
                 let mut refresh = Refresh::new(&call, &found, sliding)?;
                 refresh.before_write(&found, &value).await?;
-                return refresh.write(swap).await;
+                return refresh.write(swap.as_mut()).await;
             }
             // A late retry must not cut the time of the writes that have followed its first try.
             Some(found) if found.version() > expected.next() && sliding.on_mismatch == Mismatch::Replace => {

@@ -1,5 +1,7 @@
 //! An update with a TTL.
 
+use std::pin::pin;
+
 use super::refresh::Refresh;
 use super::write::SlidingWrite;
 use crate::api::found::{Chosen, Found};
@@ -16,7 +18,7 @@ impl SlidingWrite<'_> {
                 // A function that fails must not renew the key.
                 let value = change(Some(&found))?;
                 refresh.before_write(&found, &value).await?;
-                if let Some(chosen) = refresh.write(self.update_from(&found, value, change)).await? {
+                if let Some(chosen) = refresh.write(pin!(self.update_from(&found, value, change))).await? {
                     return Ok(chosen);
                 }
             }

@@ -1,5 +1,7 @@
 //! Writes that may create a key with a sliding expiry.
 
+use std::pin::pin;
+
 use super::Sliding;
 use super::refresh::Refresh;
 use crate::api::call::Call;
@@ -48,7 +50,7 @@ impl<'a> SlidingWrite<'a> {
                 }
                 let mut refresh = Refresh::new(self.call, &found, self.sliding)?;
                 refresh.before_write(&found, value).await?;
-                if let Some(chosen) = refresh.write(set_from(self.call, self.id, found, value)).await? {
+                if let Some(chosen) = refresh.write(pin!(set_from(self.call, self.id, found, value))).await? {
                     return Ok(chosen);
                 }
             }
@@ -74,7 +76,8 @@ impl<'a> SlidingWrite<'a> {
         leases.push(session.id.lease());
         leases.push(Lease::own_latch(request));
         let entry = Entry { value, leases: each_once(leases), request }.into_mutable();
-        let created = session.during(self.call, put(self.call, self.id.clone(), entry, None, true)).await;
+        let created =
+            session.during(self.call, pin!(put(self.call, self.id.clone(), entry, None, true))).await;
         // After any other error the key may exist, and another set may already rely on the session.
         if matches!(created.as_ref().map(Chosen::won), Ok(false) | Err(Error::StoreFull { .. })) {
             self.unused = Some(session);
