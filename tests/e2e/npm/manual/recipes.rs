@@ -276,11 +276,14 @@ fn a_note_is_written_once(kind: Kind) {
         let (second, third) = (open(), open());
         assert_eq!(second.run("return notes('two')"), json!(["one", "two"]));
 
-        // The first tab ends when its worker has written the third note, and before it has answered.
+        // The first tab ends when its worker has written the third note, and before it has answered. The page's handler
+        // is kept, or the garbage collector could drop the request, which refuses it.
         first.run(
             "const { set } = Object.getOwnPropertyDescriptor(Worker.prototype, 'onmessage');
              window.written = new Promise((done) => {
-                 Object.defineProperty(Worker.prototype, 'onmessage', { set() { set.call(this, done); } });
+                 Object.defineProperty(Worker.prototype, 'onmessage', {
+                     set(handler) { window.kept = handler; set.call(this, done); },
+                 });
              })",
         );
         let call = second.start("return notes('three')");
