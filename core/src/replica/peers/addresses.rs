@@ -110,11 +110,8 @@ impl Peers {
         if known.is_some_and(|known| known > latest.version()) {
             return;
         }
-        if known.is_none() && self.addresses.0.len() >= MAX_STORES {
-            self.addresses.0.retain(|_, latest| may_hold(membership, &latest.claim));
-            if self.addresses.0.len() >= MAX_STORES {
-                return;
-            }
+        if known.is_none() && !self.make_room_for(membership, cx.me.store, claim) {
+            return cx.outbox.output(Output::Dial(latest.addresses));
         }
         let is_new = known != Some(latest.version());
         if is_new {
@@ -125,6 +122,25 @@ impl Peers {
         if is_new {
             self.record_and_forward(cx, Some(from), latest);
         }
+    }
+
+    /// Returns whether another announcement fits. Spares that have left still may hold a seat, so theirs pile up. Only
+    /// a holder or a linked store displaces one of them, or the displaced would circulate for ever.
+    fn make_room_for(&mut self, membership: &Membership, own: StoreId, claim: Claim) -> bool {
+        if self.addresses.0.len() >= MAX_STORES {
+            self.addresses.0.retain(|_, latest| may_hold(membership, &latest.claim));
+        }
+        let is_live = |claim: &Claim| {
+            membership.roster().holder(claim.seat) == Some(claim.store)
+                || self.claims(membership).any(|linked| linked.store == claim.store)
+        };
+        if self.addresses.0.len() >= MAX_STORES && is_live(&claim) {
+            let stale = self.addresses.0.values().find(|of| of.claim.store != own && !is_live(&of.claim));
+            if let Some(store) = stale.map(|of| of.claim.store) {
+                self.addresses.0.remove(&store);
+            }
+        }
+        self.addresses.0.len() < MAX_STORES
     }
 
     /// A seat has started, or has a new address. A link to its previous run may still look alive, as it does over QUIC or
