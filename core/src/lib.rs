@@ -38,7 +38,7 @@
 //!
 //! ```text
 //! deprecated
-//! recipes, room
+//! instance, recipes, room
 //! api
 //! driver
 //! replica
@@ -55,6 +55,7 @@
 //! | Layer | Contents |
 //! |---|---|
 //! | `deprecated` | Aliases for names from earlier releases; any module may re-export its own |
+//! | `instance` | How instances with identical settings create a cluster, and share its seats |
 //! | [`recipes`] | Locks, elections, barriers and unique names |
 //! | `room` | Which devices of a room hold its seats (feature `rooms`) |
 //! | `api` | The [`Cluster`] handle and its calls |
@@ -74,6 +75,8 @@ mod api;
 pub mod codec;
 mod deprecated;
 mod driver;
+#[doc(hidden)]
+pub mod instance;
 pub mod memory;
 pub mod paxos;
 mod random;

@@ -170,6 +170,21 @@ const UNAUTHENTICATED: usize = 64;
 type Bound<T> = (&'static str, T, T, T);
 
 impl Settings {
+    /// Returns the defaults of an application's instances that start with a list of peers.
+    ///
+    /// An instance keeps its locks through a pause of 3 s, and those of a dead one pass on after 8 s. A spare replaces
+    /// a seat that has been absent for 10 s.
+    pub fn for_peers() -> Self {
+        Self {
+            peer_timeout: Duration::from_secs(5),
+            session_grace: Duration::from_secs(8),
+            // The last heartbeat before a pause can be a third of this old.
+            suspend_after: Duration::from_secs(6),
+            auto_replace: Some(Duration::from_secs(10)),
+            ..Self::default()
+        }
+    }
+
     /// Returns the number of links that a transport must allow: [`max_links`](Self::max_links) plus an allowance for
     /// unauthenticated ones, so that a seat can still connect and identify itself when the limit is reached.
     pub fn links_with_unauthenticated(&self) -> usize {

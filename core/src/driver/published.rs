@@ -14,7 +14,7 @@ use crate::replica::Liveness;
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::timer::{Moment, WallClock};
-use crate::types::{ClusterId, Counters, Effect, Error, SessionId, SessionState, Status};
+use crate::types::{ClusterId, Counters, Effect, Error, SessionId, SessionState, Status, StoreId};
 
 const TOO_SLOW: &str = "the seats reply too slowly for a session or lock without a TTL: use a TTL, or raise \
                         session_grace (--session-grace, sessionGrace) and suspend_after on all nodes; the status \
@@ -61,6 +61,7 @@ pub(crate) struct State {
     missed_suspensions: u64,
     counters: Counters,
     cluster_id: Option<ClusterId>,
+    store: Option<StoreId>,
     /// The wakers, by topic and slot number.
     waiting: Map<(Topic, u64), Waker>,
     last_slot: u64,
@@ -277,6 +278,14 @@ impl Published {
 
     pub(crate) fn cluster_id(&self) -> Option<ClusterId> {
         self.state().cluster_id
+    }
+
+    pub(super) fn set_store(&self, store: StoreId) {
+        self.state().store = Some(store);
+    }
+
+    pub(crate) fn store(&self) -> Option<StoreId> {
+        self.state().store
     }
 
     pub(crate) fn lacks_quorum(&self) -> bool {

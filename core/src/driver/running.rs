@@ -73,6 +73,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         published: Arc<Published>,
         survey: Option<Box<dyn Gate>>,
     ) -> Self {
+        published.set_store(replica.store_id());
         Self {
             replica,
             transport,

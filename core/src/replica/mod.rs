@@ -61,6 +61,7 @@ use crate::types::{Counters, Epoch, Error, Lease, Round, Seat, StoreId};
 
 use client::status::Published;
 use client::{Remote, Requests, Watches};
+pub(crate) use durability::created_for;
 use durability::{CatchUp, Digests, Expected, RoundZero, Stall, Store};
 #[allow(deprecated)]
 pub use durability::{Contents, new_store, new_store_at};

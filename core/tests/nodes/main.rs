@@ -16,6 +16,8 @@ mod fairness;
 #[cfg(not(target_family = "wasm"))]
 mod handles;
 #[cfg(not(target_family = "wasm"))]
+mod instances;
+#[cfg(not(target_family = "wasm"))]
 mod keys;
 mod leases;
 #[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]

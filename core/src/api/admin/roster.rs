@@ -6,8 +6,8 @@ use std::time::Duration;
 use crate::api::Cluster;
 use crate::api::call::{BoxFuture, Call, Caller, Limit, timeout_method, unexpected};
 use crate::types::{
-    Effect, Entry, Error, Generation, NextRoster, RequestId, Seat, SeatState, SeatStatus, Status, StoreId,
-    quorum,
+    Effect, Entry, Epoch, Error, Generation, NextRoster, RequestId, Seat, SeatState, SeatStatus, Status,
+    StoreId, quorum,
 };
 use crate::wire::{Op, Outcome};
 
@@ -84,14 +84,23 @@ impl Cluster {
     }
 }
 
-/// The requests of a room's seating, which makes its own checks.
-#[cfg(feature = "rooms")]
+/// The requests of rooms and instances, which make their own checks.
 impl Cluster {
     pub(crate) fn request(&self, op: Op, limit: Limit) -> BoxFuture<Outcome> {
         Caller { limit, ..self.caller() }.begin().run_boxed(op)
     }
 
-    pub(crate) fn roster_proposal(&self, epoch: crate::types::Epoch, next: &NextRoster) -> Op {
+    /// Proposes the roster that follows `epoch`. Another may win.
+    pub(crate) fn propose_roster(
+        &self,
+        epoch: Epoch,
+        next: &NextRoster,
+        timeout: Duration,
+    ) -> BoxFuture<Outcome> {
+        self.request(self.roster_proposal(epoch, next), Limit::Within(timeout))
+    }
+
+    pub(crate) fn roster_proposal(&self, epoch: Epoch, next: &NextRoster) -> Op {
         let entry = Entry { value: next.to_value(), leases: Vec::new(), request: RequestId(self.random()) };
         Op::Put { id: NextRoster::register(epoch), entry, within: Some(Generation(0)), turn: None }
     }
@@ -360,7 +369,6 @@ impl IntoFuture for ChangeSeats {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::Epoch;
 
     /// Three seats that are up, except that `seat` has the given state. Seat 4 is a spare.
     fn status(seat: u8, state: SeatState, copied: Option<u32>) -> Status {

@@ -43,6 +43,11 @@ impl Cluster {
         self.shared.published.cluster_id()
     }
 
+    /// The ID of this node's store, once it is loaded.
+    pub(crate) fn store(&self) -> Option<StoreId> {
+        self.shared.published.store()
+    }
+
     /// Returns the number of vacant keys awaiting compaction, as one seat sees it. See
     /// [`Settings::keep_names`](crate::Settings::keep_names).
     ///

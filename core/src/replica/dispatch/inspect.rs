@@ -12,7 +12,7 @@ use crate::random::Random;
 use crate::replica::Replica;
 use crate::replica::runtime::{Context, Liveness};
 use crate::transport::LinkId;
-use crate::types::{ClusterId, Counters, Generation, Incarnation, KeyId};
+use crate::types::{ClusterId, Counters, Generation, Incarnation, KeyId, StoreId};
 use crate::wire::Hello;
 
 /// Introspection for the model checker, the simulation and tools.
@@ -126,6 +126,11 @@ impl Replica {
     /// Returns the incarnation that identifies this run of the node.
     pub fn incarnation(&self) -> Incarnation {
         self.cx.me.incarnation()
+    }
+
+    /// The ID of this node's store. An observer has a random one.
+    pub(crate) fn store_id(&self) -> StoreId {
+        self.cx.me.store
     }
 
     /// Returns whether this store holds its seat and may vote.

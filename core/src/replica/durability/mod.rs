@@ -30,7 +30,7 @@ pub use contents::{Contents, new_store, new_store_at};
 pub(crate) use digests::Digests;
 pub(crate) use round_zero::RoundZero;
 pub(crate) use stall::Stall;
-pub(crate) use store::{Expected, Store};
+pub(crate) use store::{Expected, Store, created_for};
 pub use store::{stored_acceptor, stored_epoch, stored_key};
 pub(crate) use syncs::Syncs;
 pub(crate) use ttl_timers::{TtlTimers, revision_of};

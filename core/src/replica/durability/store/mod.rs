@@ -449,6 +449,11 @@ pub(crate) fn epoch_record(epoch: Epoch) -> Record {
     Record { key: epoch_key(), value: encode(&epoch) }
 }
 
+/// The cluster and the seat that a store was created for. Returns `None` if there are no records.
+pub(crate) fn created_for(records: &[Record]) -> Result<Option<(String, Option<Seat>)>, Error> {
+    Ok(Meta::find(Rules::of_thread(), records)?.map(|meta| (meta.cluster, meta.seat)))
+}
+
 /// Decodes the last epoch in which the store was a voter. Returns `None` for any other record.
 ///
 /// For tools and tests that inspect a store.

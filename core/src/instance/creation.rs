@@ -1,0 +1,179 @@
+//! Waiting for a cluster, and creating it if every listed instance agrees.
+//!
+//! Paxos decides the bootstrap, but only among stores that keep their votes. Directories can be lost, so each *attempt*
+//! has new stores, and no two attempts run at the same time:
+//!
+//! 1. An instance that has seen all reports stops its node. Unless the store has a cluster, it agrees to the attempt.
+//! 2. Once all have agreed, each discards its store.
+//! 3. Once no old store is left, the first instances start nodes that may bootstrap.
+//!
+//! A restart changes an instance's nonce, and so begins a new attempt. So does abandoning an attempt, which therefore
+//! never comes back. An instance remembers the first seats of its attempts, and agrees to no other while one of them
+//! may still be running elsewhere, or while most of them have lost their directories.
+
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+
+use super::discovery::{Answer, Everyone, Report};
+use super::running::{Instance, Stop, within};
+use super::timeouts::Timeouts;
+use super::{Host, Node};
+use crate::timer::Timer;
+use crate::types::{Error, Seat};
+
+/// The pause between rounds while an instance is missing or disagrees.
+const SLOW_INTERVAL: Duration = Duration::from_millis(400);
+
+/// The same while all are there, for the first rounds of an attempt.
+const FAST_INTERVAL: Duration = Duration::from_millis(50);
+const FAST_ROUNDS: u32 = 20;
+
+/// The result of a round.
+enum Progress {
+    Exists,
+    /// What the instance waits for.
+    Blocked(String),
+    Creating,
+}
+
+impl<H: Host, C: Timer> Instance<H, C> {
+    /// Returns once the cluster exists, and the record says so.
+    pub(super) async fn find_cluster(&mut self) -> Result<(), Stop> {
+        let (mut timeouts, mut rounds_together) = (Timeouts::default(), 0);
+        loop {
+            let (waits_for, pause) = match self.round(&mut timeouts).await? {
+                Progress::Exists => break,
+                Progress::Blocked(waits_for) => {
+                    rounds_together = 0;
+                    (waits_for, SLOW_INTERVAL)
+                }
+                Progress::Creating => {
+                    rounds_together = FAST_ROUNDS.min(rounds_together + 1);
+                    let pause = if rounds_together < FAST_ROUNDS { FAST_INTERVAL } else { SLOW_INTERVAL };
+                    ("the first seats to create the cluster".into(), pause)
+                }
+            };
+            self.show(None, Some(waits_for));
+            match self.wait(self.node_ended(), pause).await? {
+                None => {}
+                Some(Error::Refused { .. } | Error::Removed { .. }) if self.abandon_attempt().await => break,
+                Some(Error::Refused { .. } | Error::Removed { .. }) => {}
+                Some(error) => return Err(error.into()),
+            }
+        }
+        self.update(|record| record.has_cluster = true).await?;
+        self.report.has_cluster = true;
+        Ok(())
+    }
+
+    async fn round(&mut self, timeouts: &mut Timeouts) -> Result<Progress, Stop> {
+        let was_open = self.record.is_some();
+        self.open().await?;
+        if self.report.has_cluster {
+            return Ok(Progress::Exists);
+        }
+        if let Some(seat) = self.claim().filter(|_| !was_open) {
+            // The store may have learned of the cluster just before a crash, or have been made with a seat number.
+            self.start_node(seat, None).await?;
+        }
+        let failure = self.resolve(Duration::MAX).await?;
+        if let Some(node) = &self.node {
+            node.dial(&self.report.peers);
+            if node.cluster().id().is_some() {
+                self.client.dial(&self.report.peers);
+            }
+        }
+        // An observer learns only of a cluster that is durable at a seat.
+        if self.client.cluster().id().is_some() {
+            return Ok(Progress::Exists);
+        }
+        if let Some(why) = failure {
+            return Ok(Progress::Blocked(format!("the addresses of its peers ({why})")));
+        }
+        let answers = self.wait(self.ask_all(timeouts), Duration::MAX).await?.unwrap_or_default();
+        if answers.iter().any(|answer| self.proves_cluster(answer)) {
+            return Ok(Progress::Exists);
+        }
+        // Its node must not form a quorum with the stores of another attempt, even if some instance is missing.
+        let is_newcomer = |report: &Report| !self.report.attempt.contains(&report.nonce);
+        if self.node.is_some() && answers.iter().any(|(_, answer)| answer.as_ref().is_ok_and(is_newcomer)) {
+            return Ok(if self.abandon_attempt().await { Progress::Exists } else { Progress::Creating });
+        }
+        let founders = self.record.as_ref().map_or(&[][..], |record| &record.founders);
+        match Everyone::check(&self.report, founders, answers) {
+            Ok(everyone) => Ok(self.create(&everyone).await?),
+            Err(waits_for) if self.record.is_some() => Ok(Progress::Blocked(waits_for)),
+            Err(waits_for) => Ok(Progress::Blocked(format!(
+                "{waits_for}; this instance can bind none of these addresses, so set `listen` if one leads to it"
+            ))),
+        }
+    }
+
+    fn proves_cluster(&self, (_, answer): &Answer) -> bool {
+        answer.as_ref().is_ok_and(|report| report.proves_cluster(&self.report.cluster))
+    }
+
+    /// Asks all peers, or as many as it takes to find the cluster.
+    async fn ask_all(&self, timeouts: &mut Timeouts) -> Vec<Answer> {
+        let (limit, started) = (timeouts.next(), self.timer.now());
+        let mut asking = FuturesUnordered::new();
+        for address in &self.report.peers {
+            asking.push(async move {
+                let answer = within(&self.timer, self.host.ask(address), limit).await;
+                let answer = answer.unwrap_or_else(|| Err("no answer".into()));
+                (address.clone(), answer.and_then(|bytes| Report::decode(&bytes)))
+            });
+        }
+        let mut answers = Vec::new();
+        while let Some(answer) = asking.next().await {
+            if answer.1.is_ok() {
+                timeouts.answered_after(self.timer.now().saturating_sub(started));
+            }
+            let is_enough = self.proves_cluster(&answer);
+            answers.push(answer);
+            if is_enough {
+                break;
+            }
+        }
+        answers
+    }
+
+    /// Takes the next step of the [module](self)'s list.
+    async fn create(&mut self, everyone: &Everyone) -> Result<Progress, Error> {
+        let attempt = everyone.attempt();
+        if attempt != self.report.attempt && self.node.is_some() {
+            return Ok(if self.abandon_attempt().await { Progress::Exists } else { Progress::Creating });
+        }
+        let Some(place) = attempt.iter().position(|nonce| *nonce == self.report.nonce) else {
+            return Ok(Progress::Creating);
+        };
+        let founders = everyone.founders(self.plan.size);
+        if attempt != self.report.attempt {
+            let add = |all: &mut Vec<_>| all.extend((!all.contains(&founders)).then_some(founders));
+            self.update(|record| add(&mut record.founders)).await?;
+            self.report.attempt = attempt;
+            self.publish_report();
+        } else if everyone.have_agreed() && self.node.is_none() {
+            self.update(|record| record.founders = vec![founders]).await?;
+            let seat = Seat::all(self.plan.size).nth(place);
+            if self.claim().is_some() {
+                self.discard_store().await?;
+            } else if let Some(seat) = seat.filter(|_| !everyone.has_old_store()) {
+                self.start_node(seat, Some(self.plan.size)).await?;
+            }
+        }
+        Ok(Progress::Creating)
+    }
+
+    /// Stops the node, and returns whether its store belongs to a cluster.
+    async fn abandon_attempt(&mut self) -> bool {
+        if self.stop_node().await {
+            return true;
+        }
+        (self.report.nonce, self.report.attempt) = (self.random.name(), Vec::new());
+        self.publish_report();
+        false
+    }
+}

@@ -1,0 +1,132 @@
+//! What an instance keeps beside its store (`docs/internals/formats.md#instances`).
+
+use crate::codec::{Reader, Wire, decode, encode, wire_struct};
+use crate::replica::created_for;
+use crate::storage;
+use crate::types::{Error, Seat};
+
+const FORMAT: u32 = 1;
+
+/// A random name.
+pub(super) type Id = [u8; 16];
+
+/// An instance that gets a seat in an attempt to create the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Founder {
+    pub(super) address: String,
+    pub(super) directory: Id,
+}
+
+wire_struct!(Founder { address, directory });
+
+/// The record of a data directory. It outlasts the stores in that directory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Record {
+    format: u32,
+    cluster: String,
+    /// The directory's ID.
+    pub(super) directory: Id,
+    /// The first seats of each attempt that this directory has agreed to, and that may still be running.
+    pub(super) founders: Vec<Vec<Founder>>,
+    /// Whether the cluster is known to exist. It is never reset.
+    pub(super) has_cluster: bool,
+    /// The seat number with which the store is started. `None` if there is no store.
+    pub(super) claim: Option<Seat>,
+    /// Whether the store held a seat when it last ran.
+    pub(super) is_seated: bool,
+}
+
+wire_struct!(Record { format, cluster, directory, founders, has_cluster, claim, is_seated });
+
+impl Record {
+    /// The record of a directory without a store. `directory` must be random.
+    pub fn new(cluster: &str, directory: [u8; 16]) -> Self {
+        let (cluster, founders) = (cluster.to_owned(), Vec::new());
+        Self {
+            format: FORMAT,
+            cluster,
+            directory,
+            founders,
+            has_cluster: false,
+            claim: None,
+            is_seated: false,
+        }
+    }
+
+    /// The record of a directory that a node with a seat number may have used. `has_cluster` is whether
+    /// other files show that the cluster exists.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] if the store is damaged.
+    pub fn adopting(
+        cluster: &str,
+        directory: [u8; 16],
+        store: &[storage::Record],
+        has_cluster: bool,
+    ) -> Result<Self, Error> {
+        let (cluster, claim) = created_for(store)?.unwrap_or_else(|| (cluster.to_owned(), None));
+        Ok(Self { has_cluster, claim, is_seated: claim.is_some(), ..Self::new(&cluster, directory) })
+    }
+
+    /// Reads a stored record.
+    ///
+    /// # Errors
+    /// The reason, if it is damaged or has a newer format.
+    pub fn decode(bytes: &[u8]) -> Result<Self, String> {
+        let mut reader = Reader::new(bytes);
+        match reader.array().and_then(|_| u32::read(&mut reader)) {
+            Ok(format) if format > FORMAT => {
+                Err("it is from a newer release: use the release that wrote it".into())
+            }
+            _ => decode(bytes)
+                .map_err(|_| "it is damaged: delete its directory, and the instance rejoins".into()),
+        }
+    }
+
+    /// Returns the bytes to store.
+    pub fn encode(&self) -> Vec<u8> {
+        encode(self)
+    }
+
+    /// Returns the name of the directory's cluster.
+    pub fn cluster(&self) -> &str {
+        &self.cluster
+    }
+
+    /// Whether the cluster is known to exist.
+    pub fn has_cluster(&self) -> bool {
+        self.has_cluster
+    }
+
+    /// Whether the store held a seat when it last ran. Of several free directories, an instance takes such a one first.
+    pub fn is_seated(&self) -> bool {
+        self.is_seated
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::codec::Hex;
+
+    #[test]
+    fn reads_format_1() {
+        let (directory, founder) = ("01".repeat(16), "02".repeat(16));
+        let bytes = Hex::decode(&format!("8701646a6f627350{directory}818182616150{founder}f503f5")).unwrap();
+        let expected = Record {
+            founders: vec![vec![Founder { address: "a".into(), directory: [2; 16] }]],
+            has_cluster: true,
+            claim: Seat::new(3),
+            is_seated: true,
+            ..Record::new("jobs", [1; 16])
+        };
+        assert_eq!(Record::decode(&bytes), Ok(expected.clone()));
+        assert_eq!(expected.encode(), bytes);
+    }
+
+    #[test]
+    fn refuses_damaged_and_newer_records() {
+        assert!(Record::decode(b"").unwrap_err().contains("damaged"));
+        assert!(Record::decode(b"\x82\x02\xf6").unwrap_err().contains("newer release"));
+    }
+}

@@ -1,0 +1,279 @@
+//! A machine's network and disk, in virtual time.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::future::pending;
+use std::rc::Rc;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+
+use futures::executor::LocalSpawner;
+use futures::future::{AbortHandle, LocalBoxFuture, Shared, abortable, select};
+use futures::task::LocalSpawnExt;
+use futures::{FutureExt, StreamExt};
+use paxoskv_core::codec::{Malformed, Reader};
+use paxoskv_core::instance::{self, Record, State};
+use paxoskv_core::memory::{MemoryStorage, MemoryTransport, Network};
+use paxoskv_core::storage::NoStorage;
+use paxoskv_core::transport::{CloseReason, Event, LinkId, NoTransport};
+use paxoskv_core::{Builder, Cluster, Error, NoTimer, Seat, Settings, Storage, Timer, Transport};
+use paxoskv_support::dice::Dice;
+use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer};
+
+/// What all machines share.
+pub(super) struct Site {
+    pub(super) timer: VirtualTimer,
+    pub(super) network: Network,
+    pub(super) spawner: LocalSpawner,
+    pub(super) dice: RefCell<Dice>,
+    /// The running instances' reports, by address.
+    pub(super) reports: RefCell<BTreeMap<String, Vec<u8>>>,
+    /// The attempt for which each machine's store was started with the right to bootstrap.
+    pub(super) attempts: RefCell<BTreeMap<String, Vec<u8>>>,
+    /// Pairs of addresses that cannot reach each other.
+    pub(super) cuts: RefCell<BTreeSet<(String, String)>>,
+    /// The longest delay of a report or a disk operation, in microseconds.
+    pub(super) jitter: Cell<u64>,
+    /// How long a node takes to start.
+    pub(super) load_time: Cell<Duration>,
+    pub(super) lookup_time: Cell<Duration>,
+}
+
+impl Site {
+    /// Mostly short, so that races have both outcomes.
+    async fn delay(&self) {
+        let delay = {
+            let (mut dice, jitter) = (self.dice.borrow_mut(), self.jitter.get());
+            let limit = if dice.chance(150) { jitter } else { jitter / 20 };
+            dice.below(limit + 1)
+        };
+        self.timer.sleep_micros(delay).await;
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Disk {
+    pub(super) record: Option<Vec<u8>>,
+    pub(super) store: MemoryStorage,
+}
+
+/// One run of an instance.
+pub(super) struct Process {
+    pub(super) site: Rc<Site>,
+    pub(super) address: String,
+    pub(super) peers: Rc<RefCell<Vec<String>>>,
+    /// `None` for an instance that cannot listen.
+    pub(super) disk: Option<Rc<RefCell<Disk>>>,
+    pub(super) state: RefCell<State>,
+    pub(super) warnings: RefCell<Vec<String>>,
+    /// The latest node on the store.
+    pub(super) node: RefCell<Option<Cluster>>,
+    pub(super) tasks: RefCell<Vec<AbortHandle>>,
+}
+
+impl Process {
+    pub(super) fn spawn(&self, task: impl Future<Output = ()> + 'static) {
+        let (task, handle) = abortable(task);
+        self.tasks.borrow_mut().push(handle);
+        self.site.spawner.spawn_local(task.map(drop)).unwrap();
+    }
+
+    pub(super) fn start_client(&self) -> Node {
+        self.start_node(&client_name(&self.address), Cluster::builder("test"), NoStorage)
+    }
+
+    fn start_node(
+        &self,
+        name: &str,
+        builder: Builder<NoStorage, NoTransport, NoTimer>,
+        storage: impl Storage + 'static,
+    ) -> Node {
+        let dials = Rc::<RefCell<Dials>>::default();
+        let transport = Dialling { inner: self.site.network.endpoint(name), dials: dials.clone() };
+        let builder = builder.settings(Settings::for_peers()).entropy(self.site.dice.borrow_mut().bytes());
+        let built = builder.storage(storage).transport(transport).timer(self.site.timer.clone()).build();
+        let (cluster, driver) = built.unwrap();
+        let (driver, end) = driver.remote_handle();
+        self.spawn(driver);
+        Node { cluster, dials, end: end.boxed_local().shared() }
+    }
+}
+
+pub(super) fn client_name(address: &str) -> String {
+    format!("{address}'s client")
+}
+
+pub(super) struct Node {
+    cluster: Cluster,
+    dials: Rc<RefCell<Dials>>,
+    end: Shared<LocalBoxFuture<'static, Result<(), Error>>>,
+}
+
+impl instance::Node for Node {
+    fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
+    fn dial(&self, addresses: &[String]) {
+        let mut dials = self.dials.borrow_mut();
+        dials.addresses.extend(addresses.iter().cloned());
+        dials.waker.take().into_iter().for_each(Waker::wake);
+    }
+
+    async fn ended(&self) -> Error {
+        let stopped = self.end.clone().map(|result| result.err().unwrap_or(Error::Closed));
+        select(self.cluster.refused().boxed_local(), stopped).await.factor_first().0
+    }
+
+    async fn stop(&self) {
+        self.cluster.leave().await;
+        self.end.clone().await.unwrap();
+    }
+}
+
+pub(super) struct Host(pub(super) Rc<Process>);
+
+impl Host {
+    fn disk(&self) -> &RefCell<Disk> {
+        self.0.disk.as_ref().unwrap()
+    }
+
+    /// A store that may bootstrap must be new, and no peer may have one from another attempt.
+    fn check_attempt(&self) {
+        let Process { site, address, peers, .. } = &*self.0;
+        let attempt = attempt_in(&site.reports.borrow()[address]).unwrap();
+        let mut attempts = site.attempts.borrow_mut();
+        assert!(attempts.insert(address.clone(), attempt.clone()).is_none(), "{address} reuses its store");
+        for peer in peers.borrow().iter() {
+            assert!(attempts.get(peer).is_none_or(|theirs| *theirs == attempt), "{peer} has an old store");
+        }
+    }
+}
+
+/// The nonces in a report (`docs/internals/formats.md#instances`).
+fn attempt_in(report: &[u8]) -> Result<Vec<u8>, Malformed> {
+    let mut reader = Reader::new(report);
+    let _start = (reader.array()?, reader.text()?, reader.uint()?);
+    for _peer in 0..reader.array()? {
+        reader.text()?;
+    }
+    let _names = (reader.bytes()?, reader.bytes()?);
+    Ok((0..reader.array()?).map(|_| reader.bytes()).collect::<Result<Vec<_>, _>>()?.concat())
+}
+
+impl instance::Host for Host {
+    type Node = Node;
+
+    async fn open(&mut self) -> Result<Option<Record>, Error> {
+        let Some(disk) = &self.0.disk else { return Ok(None) };
+        let mut disk = disk.borrow_mut();
+        let new = || Record::new("test", self.0.site.dice.borrow_mut().bytes()).encode();
+        Ok(Some(Record::decode(disk.record.get_or_insert_with(new)).unwrap()))
+    }
+
+    async fn save(&mut self, record: &Record) -> Result<(), Error> {
+        self.0.site.delay().await;
+        self.disk().borrow_mut().record = Some(record.encode());
+        Ok(())
+    }
+
+    async fn discard_store(&mut self) -> Result<(), Error> {
+        self.0.site.delay().await;
+        self.disk().borrow_mut().store = MemoryStorage::new();
+        self.0.site.attempts.borrow_mut().remove(&self.0.address);
+        Ok(())
+    }
+
+    async fn start(&mut self, seat: Seat, size: Option<u8>) -> Result<Node, Error> {
+        self.0.site.delay().await;
+        self.0.site.timer.sleep_micros(self.0.site.load_time.get().as_micros() as u64).await;
+        let builder = Cluster::builder("test").seat(seat.get());
+        let builder = match size {
+            Some(size) => {
+                self.check_attempt();
+                builder.cluster_size(size)
+            }
+            None => builder.no_bootstrap(),
+        };
+        let write = Duration::from_micros(1_000 + self.0.site.jitter.get() / 20);
+        let (inner, timer) = (self.disk().borrow().store.clone(), self.0.site.timer.clone());
+        let node = self.0.start_node(&self.0.address, builder, SlowStorage { inner, timer, write });
+        self.0.node.replace(Some(node.cluster.clone()));
+        match node.cluster.statuses().next().await {
+            Some(_) => Ok(node),
+            None => Err(node.end.await.unwrap_err()),
+        }
+    }
+
+    async fn resolve(&self) -> Result<Vec<String>, String> {
+        self.0.site.timer.sleep_micros(self.0.site.lookup_time.get().as_micros() as u64).await;
+        Ok(self.0.peers.borrow().clone())
+    }
+
+    async fn ask(&self, address: &str) -> Result<Vec<u8>, String> {
+        let site = &self.0.site;
+        site.delay().await;
+        if site.cuts.borrow().contains(&(self.0.address.clone(), address.to_owned())) {
+            return pending().await;
+        }
+        let report = site.reports.borrow().get(address).cloned();
+        site.delay().await;
+        report.ok_or_else(|| "connection refused".into())
+    }
+
+    fn answer_with(&self, report: Vec<u8>) {
+        self.0.site.reports.borrow_mut().insert(self.0.address.clone(), report);
+    }
+
+    fn show(&self, state: &State) {
+        self.0.state.replace(state.clone());
+    }
+
+    fn warn(&self, text: &str) {
+        self.0.warnings.borrow_mut().push(format!("{:?}: {text}", self.0.site.timer.now()));
+    }
+}
+
+#[derive(Default)]
+struct Dials {
+    addresses: VecDeque<String>,
+    waker: Option<Waker>,
+}
+
+/// A transport that gets further addresses while its node runs.
+struct Dialling {
+    inner: MemoryTransport,
+    dials: Rc<RefCell<Dials>>,
+}
+
+impl Transport for Dialling {
+    fn addresses(&self) -> Vec<String> {
+        self.inner.addresses()
+    }
+
+    fn dial(&mut self, addresses: &[String]) {
+        self.inner.dial(addresses);
+    }
+
+    fn redial(&mut self) {
+        self.inner.redial();
+    }
+
+    fn send(&mut self, link: LinkId, frame: Vec<u8>) {
+        self.inner.send(link, frame);
+    }
+
+    fn close(&mut self, link: LinkId, closing: CloseReason) {
+        self.inner.close(link, closing);
+    }
+
+    fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
+        let dials = self.dials.replace(Dials { waker: Some(cx.waker().clone()), ..Dials::default() });
+        self.inner.dial(&Vec::from(dials.addresses));
+        self.inner.poll_event(cx)
+    }
+
+    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        self.inner.poll_flush(cx)
+    }
+}
