@@ -101,6 +101,12 @@ impl Socket {
     pub fn dial(url: &str, number: u64, inbox: &Rc<RefCell<Inbox>>) -> Result<Self, Forbidden> {
         let inner = WebSocket::new(url)
             .map_err(|error| Forbidden(format!("the browser refused to connect: {}", describe(&error))))?;
+        Ok(Self::new(inner, number, inbox))
+    }
+
+    /// Takes over a socket that has received nothing yet. This is not a stable API.
+    #[doc(hidden)]
+    pub fn new(inner: WebSocket, number: u64, inbox: &Rc<RefCell<Inbox>>) -> Self {
         inner.set_binary_type(BinaryType::Arraybuffer);
         let (opens, messages, closes) = (Rc::clone(inbox), Rc::clone(inbox), Rc::clone(inbox));
         let (failures, opening, failing) = (Rc::clone(inbox), inner.clone(), inner.clone());
@@ -134,7 +140,13 @@ impl Socket {
         inner.set_onmessage(Some(message.as_ref().unchecked_ref()));
         inner.set_onclose(Some(closed.as_ref().unchecked_ref()));
         inner.set_onerror(Some(failed.as_ref().unchecked_ref()));
-        Ok(Self { inner, number, _opened: opened, _message: message, _closed: closed, _failed: failed })
+        Self { inner, number, _opened: opened, _message: message, _closed: closed, _failed: failed }
+    }
+
+    /// The JavaScript object. This is not a stable API.
+    #[doc(hidden)]
+    pub fn as_js(&self) -> &JsValue {
+        &self.inner
     }
 
     /// The tag of this socket's events in the inbox.

@@ -13,6 +13,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`noise`], [`handshake`], [`address`], [`relay`] | The protocol, without I/O, for native and wasm32 targets |
+//! | `peers` | The list of addresses that identical instances share |
 //! | `native` | An axum route that accepts links, and Tokio tasks that dial |
 //! | `browser` | Browser sockets, which dial and accept relayed connections |
 //!
@@ -40,6 +41,8 @@
 
 pub mod address;
 mod deprecated;
+#[doc(hidden)]
+pub mod peers;
 pub mod relay;
 
 #[cfg(target_family = "wasm")]
@@ -47,6 +50,9 @@ mod browser;
 #[cfg(not(target_family = "wasm"))]
 mod native;
 
+#[cfg(all(target_family = "wasm", feature = "listen"))]
+#[doc(hidden)]
+pub use browser::Remote;
 #[cfg(target_family = "wasm")]
 pub use browser::WebSockets;
 pub use deprecated::*;
@@ -57,5 +63,5 @@ pub use native::CertificateStatus;
 pub use native::{Connection, Guard, Server, SetupError, Tls, TlsError, WsConfig, WsTransport, serve};
 #[cfg(not(target_family = "wasm"))]
 #[doc(hidden)]
-pub use native::{Slot, capacity, rooms};
+pub use native::{Fetcher, Slot, capacity, rooms};
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret, noise, proving as handshake};

@@ -22,7 +22,7 @@ pub(super) enum Target {
     At(Address),
     /// To a relay, to wait for incoming connections.
     WaitsAt(Address),
-    /// To a node that connected through a relay, identified by socket number.
+    /// To a node that has dialled this one, identified by socket number.
     Came(u64),
 }
 

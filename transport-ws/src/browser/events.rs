@@ -105,17 +105,22 @@ impl<C: Timer> WebSockets<C> {
                 // This socket becomes an ordinary connection, and a new one takes over waiting.
                 let ended = connection.end(target, now, &Next::AtOnce, &self.settings);
                 let State::Waiting { socket, .. } = ended else { return };
-                let Ok(handshake) = handshake(false, self.secret.as_ref()) else { return };
-                socket.send(handshake.first());
-                let target = Target::Came(socket.number());
-                let until = now + self.settings.handshake_timeout * self.overtime.factor(now);
-                let state = State::Handshake { socket, handshake: Some(handshake), started: now, until };
-                self.connections.insert(target, Connection { state, ..Connection::new(now) });
+                self.accept(socket, now);
             }
             SocketEvent::Message(_) | SocketEvent::Invalid(_) | SocketEvent::Closed { .. } => {
                 connection.end(target, now, &Next::Backoff, &self.settings);
             }
         }
+    }
+
+    /// Starts the handshake on an open socket whose peer has dialled.
+    pub(super) fn accept(&mut self, socket: Socket, now: Duration) {
+        let Ok(handshake) = handshake(false, self.secret.as_ref()) else { return };
+        socket.send(handshake.first());
+        let target = Target::Came(socket.number());
+        let until = now + self.settings.handshake_timeout * self.overtime.factor(now);
+        let state = State::Handshake { socket, handshake: Some(handshake), started: now, until };
+        self.connections.insert(target, Connection { state, ..Connection::new(now) });
     }
 
     fn handle_handshake(&mut self, target: &Target, event: SocketEvent) {
@@ -167,6 +172,8 @@ impl<C: Timer> WebSockets<C> {
         let Some(connection) = self.connections.get_mut(target) else { return };
         let ended = connection.end(target, since, &Next::Never, &self.settings);
         let State::Handshake { socket, .. } = ended else { return };
+        #[cfg(feature = "listen")]
+        super::remote::mark_authenticated(&socket);
         self.last_link += 1;
         let link = LinkId(self.last_link);
         let Established { connection: name, outcome: keys, dialed } = established;
@@ -289,6 +296,7 @@ impl<C: Timer> WebSockets<C> {
 /// Interprets a close event received before the link is up.
 fn closed_there(code: u16, reason: &str) -> Failure {
     match code {
+        1006 if cfg!(feature = "listen") && !reason.is_empty() => Failure::Broken(reason.to_owned()),
         1006 => Failure::Broken(
             "cannot connect (the browser gives no reason): check that the node is running and allows this \
              page's origin (--allow-origin)"

@@ -8,6 +8,7 @@
 //! | `connection` | Connection state and redial scheduling |
 //! | `events` | Handling of socket events and timeouts |
 //! | `hiding` | Detection of `pagehide` |
+//! | `remote` | Connections and addresses from a host that can listen (feature `listen`) |
 //!
 //! There are two differences from the native transport. Browser sockets have no receive backpressure, so a flooded node
 //! closes the link. Also, the browser does not reveal why a connection failed.
@@ -15,6 +16,8 @@
 mod connection;
 mod events;
 mod hiding;
+#[cfg(feature = "listen")]
+mod remote;
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -37,6 +40,8 @@ use crate::relay::{Name, is_relayed, name_in};
 
 use connection::{Connection, Target, Up};
 use hiding::Hiding;
+#[cfg(feature = "listen")]
+pub use remote::Remote;
 
 /// The interval at which a flush checks the sockets' send buffers.
 const FLUSH_CHECK: Duration = Duration::from_millis(5);
@@ -68,6 +73,8 @@ pub struct WebSockets<C> {
     flush_until: Option<Duration>,
     leaving: bool,
     hiding: Hiding,
+    #[cfg(feature = "listen")]
+    remote: Remote,
 }
 
 impl<C> fmt::Debug for WebSockets<C> {
@@ -89,6 +96,8 @@ impl<C: Timer + Clone + 'static> WebSockets<C> {
             timer,
             name,
             waits: false,
+            #[cfg(feature = "listen")]
+            remote: Remote::new(&inbox),
             inbox,
             connections: Map::new(),
             closing: Map::new(),
@@ -126,6 +135,8 @@ impl<C: Timer + Clone + 'static> WebSockets<C> {
         if self.hiding.is_hidden() && !self.leaving {
             self.leave("the page was unloaded");
         }
+        #[cfg(feature = "listen")]
+        self.serve_remote();
         loop {
             while let Some((socket, event)) = self.next_event() {
                 self.handle(socket, event);
@@ -211,12 +222,14 @@ impl<C> WebSockets<C> {
 }
 
 impl<C: Timer + Clone + 'static> Transport for WebSockets<C> {
-    /// Returns this node's relay addresses, which are the only way to reach a browser.
+    /// A browser is reachable only through relays.
     fn addresses(&self) -> Vec<String> {
         let waits = self.connections.keys().filter_map(|target| match target {
             Target::WaitsAt(node) => Some(self.name.at(node).to_string()),
             Target::At(_) | Target::Came(_) => None,
         });
+        #[cfg(feature = "listen")]
+        let waits = waits.chain(self.remote.addresses());
         waits.collect()
     }
 
@@ -279,6 +292,10 @@ impl<C: Timer + Clone + 'static> Transport for WebSockets<C> {
     }
 
     fn is_relayed(&self, link: LinkId) -> bool {
+        #[cfg(feature = "listen")]
+        if matches!(self.target_of(link), Some(Target::Came(_))) {
+            return self.waits;
+        }
         self.target_of(link).is_none_or(Target::is_relayed)
     }
 

@@ -1,6 +1,7 @@
 //! Runs the handshake and the link over a WebSocket.
 
 use futures::StreamExt;
+use paxoskv_links::frames::{FrameReader, Incoming};
 use paxoskv_links::handshake::{Established, MAX_MESSAGE};
 use paxoskv_links::link::{carry, shake_hands};
 use paxoskv_links::{Failure, LinkEnd};
@@ -30,6 +31,14 @@ pub(super) async fn establish(
         shake_hands(&mut Timed { connection, steps }, handshake, hub.settings().flush_timeout).await?;
     socket.get_mut().open();
     Ok(Ready { socket, established })
+}
+
+impl Ready {
+    /// Reads one frame, and drops the connection.
+    pub(super) async fn first_frame(self, hub: &Hub) -> Incoming {
+        let opener = self.established.outcome.map(|(_, opener)| opener);
+        Frames { socket: self.socket, sealer: None, opener, max_frame: hub.settings().max_frame }.read().await
+    }
 }
 
 /// Carries frames until the link is down.

@@ -7,7 +7,7 @@
 //! | `transport` | The handle that the core polls |
 //! | `config`, `guard` | Configuration; `Host` and `Origin` checks |
 //! | `server`, `capacity`, `route`, `upgrade` | Incoming connections |
-//! | `dial`, `connect` | Outgoing connections |
+//! | `dial`, `connect`, `fetch` | Outgoing connections |
 //! | `tls` | Certificates, for both directions |
 //! | `link`, `steps`, `socket` | The handshake, its time limits, and frame transfer |
 //! | `relay`, `waiting` | Relaying between nodes that cannot reach each other |
@@ -19,6 +19,7 @@ pub mod capacity;
 mod config;
 mod connect;
 mod dial;
+mod fetch;
 mod guard;
 mod hub;
 mod link;
@@ -36,6 +37,7 @@ mod wait;
 mod waiting;
 
 pub use config::{SetupError, WsConfig};
+pub use fetch::Fetcher;
 pub use guard::Guard;
 pub use server::{Connection, Server, Slot, serve};
 pub use tls::{CertificateStatus, Tls, TlsError};

@@ -14,6 +14,7 @@ use paxoskv_links::runtime::Runtime;
 
 use super::config::{SetupError, WsConfig};
 use super::dial::Dialed;
+use super::fetch::Fetcher;
 use super::guard::Guard;
 use super::hub::{Hub, Path};
 use super::route::route;
@@ -79,6 +80,13 @@ impl WsTransport {
     #[must_use]
     pub fn outstanding(&self) -> Arc<Outstanding> {
         self.port.outstanding()
+    }
+
+    /// Returns a client with this transport's secret and certificates. This is not a stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn fetcher(&self) -> Fetcher {
+        Fetcher::new(Arc::clone(&self.hub))
     }
 
     /// Returns whether another address fits, evicting the newest persistently failing one if necessary.
