@@ -52,7 +52,7 @@ pub async fn bind_public(address: &str) -> Result<TcpListener, StartError> {
 }
 
 /// Like [`TcpListener::bind`], but with a longer backlog. A connection that overflows it waits a second or more.
-fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+pub(super) fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     // On Windows this option would let two processes share the port.
     socket.set_reuseaddr(cfg!(not(windows)))?;

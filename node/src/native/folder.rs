@@ -18,7 +18,12 @@ pub(crate) fn data_home() -> Option<PathBuf> {
 /// `XDG_DATA_HOME` defaults to `~/.local/share`. Returns `None` if neither it nor the home directory is known. The
 /// cluster's name is percent-encoded so that it cannot escape the directory.
 pub fn data_folder(cluster: &str, seat: Seat) -> Option<PathBuf> {
-    Some(data_home()?.join(component(cluster)).join(seat.get().to_string()))
+    Some(cluster_folder(cluster)?.join(seat.get().to_string()))
+}
+
+/// The parent of a cluster's default data directories.
+pub(super) fn cluster_folder(cluster: &str) -> Option<PathBuf> {
+    Some(data_home()?.join(component(cluster)))
 }
 
 fn component(name: &str) -> String {

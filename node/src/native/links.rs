@@ -10,6 +10,7 @@ use paxoskv_core::transport::{CloseReason, Event, Joined, LinkId};
 pub(crate) use paxoskv_transport_libp2p::{Behaviour, Libp2pTransport};
 use paxoskv_transport_ws::capacity::ThrottledLog;
 use paxoskv_transport_ws::{Tls, WsTransport};
+use tokio::sync::mpsc;
 
 #[cfg(not(feature = "libp2p"))]
 pub(crate) type Libp2pTransport = paxoskv_core::transport::NoTransport;
@@ -72,25 +73,31 @@ pub(crate) struct Links {
     known: Known,
     pub(crate) tls_failures: TlsFailures,
     refusals: ThrottledLog,
+    further: mpsc::UnboundedReceiver<Vec<String>>,
 }
 
 impl Links {
     /// Seats connect over WebSocket if `by_ws` is set. Otherwise that transport only accepts observers.
+    ///
+    /// Also returns a sender for further addresses to dial.
     pub(crate) fn new(
         ws: WsTransport,
         by_ws: bool,
         libp2p: Option<Libp2pTransport>,
         given: BTreeSet<String>,
         known: Known,
-    ) -> Self {
+    ) -> (Self, mpsc::UnboundedSender<Vec<String>>) {
         let ws = Optional { transport: Some(ws), dials: by_ws };
-        Self {
+        let (dialler, further) = mpsc::unbounded_channel();
+        let links = Self {
             joined: Joined::new(ws, Optional { transport: libp2p, dials: true }),
             given,
             known,
             tls_failures: TlsFailures::default(),
             refusals: ThrottledLog::default(),
-        }
+            further,
+        };
+        (links, dialler)
     }
 }
 
@@ -130,6 +137,9 @@ impl Transport for Links {
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
+        while let Poll::Ready(Some(addresses)) = self.further.poll_recv(cx) {
+            self.joined.dial(&addresses);
+        }
         let event = ready!(self.joined.poll_event(cx));
         if let Event::Unreachable { address, reason, .. } = &event {
             self.tls_failures.record(address, reason);

@@ -7,6 +7,7 @@ mod copied;
 mod folder;
 #[cfg(feature = "libp2p")]
 mod identity;
+mod instance;
 #[cfg(feature = "libp2p")]
 mod libp2p;
 mod links;
@@ -17,13 +18,14 @@ mod shutdown;
 mod start;
 mod start_error;
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use axum::Router;
 use paxoskv_core::Settings;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_links::Secret;
-use paxoskv_transport_ws::WsConfig;
+use paxoskv_transport_ws::{Tls, WsConfig};
 use tokio::net::TcpListener;
 
 #[cfg(feature = "libp2p")]
@@ -38,8 +40,9 @@ use crate::Cluster;
 
 /// Returns a builder for a node of the named cluster.
 ///
-/// By default the node runs on Tokio, stores its data on disk and connects over WebSocket. Three nodes on one machine
-/// that take seats (voting members' slots) 1, 2 and 3 find each other without further configuration:
+/// By default the node runs on Tokio, stores its data on disk and connects over WebSocket. Give every instance of your
+/// program the same [`peers`](NativeBuilder::peers), or give each a seat (a voting member's slot). Three nodes on one
+/// machine that take seats 1, 2 and 3 find each other without further configuration:
 ///
 /// ```no_run
 /// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
@@ -49,14 +52,14 @@ use crate::Cluster;
 /// # Ok(()) }
 /// ```
 ///
-/// Without a [`seat`](NativeBuilder::seat), the node is an observer: it does not vote or store data, and forwards
-/// requests to the seats.
+/// With neither, the node is an observer: it does not vote or store data, and forwards requests to the seats.
 pub fn native(cluster: impl Into<String>) -> NativeBuilder {
     NativeBuilder {
         cluster: Some(cluster.into()),
         cluster_size: None,
         spare: false,
         no_bootstrap: false,
+        peers: None,
         seat: None,
         stands_in: None,
         keep: Keep::Default,
@@ -72,6 +75,7 @@ pub fn native(cluster: impl Into<String>) -> NativeBuilder {
         #[cfg(feature = "libp2p")]
         libp2p: libp2p::Libp2p::default(),
         settings: Settings::default(),
+        has_settings: false,
         routes: Router::new(),
         #[cfg(feature = "_http")]
         http: false,
@@ -82,6 +86,7 @@ enum Keep {
     Default,
     #[cfg(feature = "disk")]
     Folder(PathBuf),
+    NewMemory,
     Memory(MemoryStorage),
 }
 
@@ -89,6 +94,8 @@ enum Listen {
     Default,
     Address(String),
     Listener(TcpListener),
+    /// The node's instance runs the server. Only a node with an address accepts links.
+    Shared(Option<SocketAddr>, Tls),
     #[cfg(feature = "libp2p")]
     Nowhere,
 }
@@ -100,6 +107,7 @@ pub struct NativeBuilder {
     cluster_size: Option<u8>,
     spare: bool,
     no_bootstrap: bool,
+    peers: Option<Vec<String>>,
     seat: Option<u8>,
     stands_in: Option<u8>,
     keep: Keep,
@@ -117,12 +125,40 @@ pub struct NativeBuilder {
     #[cfg(feature = "libp2p")]
     libp2p: libp2p::Libp2p,
     settings: Settings,
+    /// Whether the application has chosen them.
+    has_settings: bool,
     routes: Router,
     #[cfg(feature = "_http")]
     http: bool,
 }
 
 impl NativeBuilder {
+    /// Makes the node one of several instances that all have the same settings, and share out the seats themselves.
+    ///
+    /// Give the instances' addresses as `host:port`, or one DNS name that resolves to all of them. A single IP address
+    /// or `localhost` gives a cluster of one. See `docs/operations/deploy.md`.
+    ///
+    /// ```no_run
+    /// # async fn example(secret: paxoskv::Secret) -> Result<(), Box<dyn std::error::Error>> {
+    /// let node = paxoskv::native("jobs").peers(["app1:7401", "app2:7401", "app3:7401"]).secret(secret).start().await?;
+    /// node.ready().await?; // the next instance may now stop
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// * The node listens on the first of these addresses that it can bind, or on [`listen`](Self::listen). With
+    ///   neither, it is an observer.
+    /// * The cluster is created once all listed instances have answered. Further instances are spares, which replace
+    ///   seats that stay away or [leave](NativeNode::leave).
+    /// * [`data`](Self::data) names a parent directory, which the instances of one machine can share.
+    /// * The default [settings](Self::settings) are [`Settings::for_peers`].
+    ///
+    /// [`start`](Self::start) refuses options that choose a role or other addresses, such as [`seat`](Self::seat) and
+    /// [`join`](Self::join), and libp2p.
+    pub fn peers(mut self, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.peers.get_or_insert_default().extend(addresses.into_iter().map(Into::into));
+        self
+    }
+
     /// Clears the cluster's name, so that an observer joins whichever cluster it finds.
     pub fn any_cluster(mut self) -> Self {
         self.cluster = None;
@@ -167,6 +203,8 @@ impl NativeBuilder {
     }
 
     /// Sets the data directory, which no other seat may use. Defaults to [`data_folder`].
+    ///
+    /// With [`peers`](Self::peers), each instance takes a numbered directory within it.
     #[cfg(feature = "disk")]
     pub fn data(mut self, folder: impl Into<PathBuf>) -> Self {
         self.keep = Keep::Folder(folder.into());
@@ -177,8 +215,9 @@ impl NativeBuilder {
     ///
     /// The store is lost when the node stops. The next node started in this seat replaces it after
     /// [`Settings::auto_replace`], which this option defaults to 10 s.
-    pub fn memory(self) -> Self {
-        self.memory_in(MemoryStorage::new())
+    pub fn memory(mut self) -> Self {
+        self.keep = Keep::NewMemory;
+        self
     }
 
     /// Like [`memory`](Self::memory), but uses a store that outlives the node.
@@ -279,9 +318,9 @@ impl NativeBuilder {
         self
     }
 
-    /// Sets the node's limits and timeouts.
+    /// Sets the node's limits and timeouts. With [`peers`](Self::peers), start from [`Settings::for_peers`].
     pub fn settings(mut self, settings: Settings) -> Self {
-        self.settings = settings;
+        (self.settings, self.has_settings) = (settings, true);
         self
     }
 

@@ -20,11 +20,11 @@ use paxoskv_core::Transport;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::storage::{Batch, Capacity, Loaded, NoStorage, StorageError};
 use paxoskv_core::transport::NoTransport;
-use paxoskv_core::{Builder, Cluster, Error, NoTimer, Seat, Storage};
-use paxoskv_transport_ws::{Guard, Tls, WsConfig, WsTransport};
+use paxoskv_core::{Builder, Cluster, Error, NoTimer, Seat, Storage, instance};
+use paxoskv_transport_ws::{Guard, Server, Tls, WsConfig, WsTransport};
 use tokio::net::TcpListener;
-use tokio::sync::{Semaphore, watch};
-use tokio::task::JoinSet;
+use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::timeout;
 #[cfg(feature = "disk")]
 use tracing::info;
@@ -54,17 +54,39 @@ pub struct NativeNode {
     join_addresses: Vec<String>,
     tls_failures: TlsFailures,
     doors: Arc<Doors>,
+    /// Further addresses for the transports to dial.
+    pub(super) dialler: mpsc::UnboundedSender<Vec<String>>,
+    /// The routes of a node whose instance runs the server.
+    pub(super) router: Option<Router>,
+    /// The state of the instance whose observer this is.
+    instance: Option<watch::Receiver<instance::State>>,
     /// Set when the node starts to leave: to the refusal, if that is the reason.
     leaving: Arc<OnceLock<Result<(), Error>>>,
     /// The driver's result, once the ports and the directory are free.
     end: watch::Receiver<Option<Result<(), Error>>>,
 }
 
+/// The address and the directory that an instance has got at its start.
+#[derive(Default)]
+pub(super) struct Place {
+    pub(super) address: Option<SocketAddr>,
+    pub(super) join_addresses: Vec<String>,
+    pub(super) folder: Option<PathBuf>,
+}
+
+/// How a node is reached.
+pub(crate) enum Serving {
+    Nothing,
+    Own(TcpListener),
+    /// Through its instance's server. Without an address, it accepts no links.
+    Shared(Option<SocketAddr>),
+}
+
 /// The parts of a node, besides the core's settings.
 pub(crate) struct Parts {
     pub(crate) seat: Option<Seat>,
     pub(crate) kept: Kept,
-    pub(crate) listener: Option<TcpListener>,
+    pub(crate) server: Serving,
     /// The WebSocket configuration, without the listen address.
     pub(crate) links: WsConfig,
     /// Whether seats are linked over WebSocket.
@@ -80,6 +102,32 @@ pub(crate) struct Parts {
     pub(crate) http: Option<(Option<paxoskv_links::Secret>, usize)>,
 }
 
+impl Serving {
+    fn address(&self) -> Option<SocketAddr> {
+        match self {
+            Self::Nothing => None,
+            Self::Own(listener) => listener.local_addr().ok(),
+            Self::Shared(address) => *address,
+        }
+    }
+
+    /// Returns the task that serves these routes, or else the router for the instance.
+    fn serve(
+        self,
+        server: Server,
+        links: Router,
+        others: Router,
+    ) -> (Option<JoinHandle<()>>, Option<Router>) {
+        // Merge the others last, so that their fallback handles unknown paths.
+        match self {
+            Self::Nothing => (None, None),
+            Self::Own(listener) => (Some(tokio::spawn(server.serve(listener, links.merge(others)))), None),
+            Self::Shared(Some(_)) => (None, Some(links.merge(others))),
+            Self::Shared(None) => (None, Some(others)),
+        }
+    }
+}
+
 impl NativeNode {
     pub(crate) fn start(
         builder: Builder<NoStorage, NoTransport, NoTimer>,
@@ -87,8 +135,8 @@ impl NativeNode {
     ) -> Result<Self, StartError> {
         #[cfg(feature = "_http")]
         let http = parts.http.clone();
-        let Parts { seat, kept, listener, links, by_ws, libp2p, join, routes, tls, budget, .. } = parts;
-        let address = listener.as_ref().and_then(|listener| listener.local_addr().ok());
+        let Parts { seat, kept, server, links, by_ws, libp2p, join, routes, tls, budget, .. } = parts;
+        let address = server.address();
         let (transport, route) = WsTransport::with_tls(WsConfig { listen: address, ..links }, tls.clone())?;
         let join_addresses = match tls.has_certificate() {
             true => transport.addresses(),
@@ -111,7 +159,7 @@ impl NativeNode {
         let listeners = Vec::new();
         let known = Known::default();
         let given = join.iter().cloned().collect();
-        let transport = Links::new(transport, by_ws, libp2p, given, known.clone());
+        let (transport, dialler) = Links::new(transport, by_ws, libp2p, given, known.clone());
         let tls_failures = transport.tls_failures.clone();
         let builder = builder.dial(join).transport(transport).timer(TokioTimer::new()).entropy(entropy()?);
         let is_full = kept.full_flag();
@@ -130,19 +178,14 @@ impl NativeNode {
             None => routes,
         };
         let doors = Arc::new(Doors { guard, requests: Semaphore::new(REQUESTS as usize) });
-        // Merge the routes last, so that their fallback handles unknown paths.
-        let app = route.merge(routes.layer(from_fn_with_state(Arc::clone(&doors), check)));
+        let routes = routes.layer(from_fn_with_state(Arc::clone(&doors), check));
         let monitors = seat.map(|_| monitor_seat(&cluster, &tls, is_full, folder.as_deref()));
-        let server = listener.map(|listener| tokio::spawn(budget.server(tls).serve(listener, app)));
-        let (ended, end) = watch::channel(None);
+        let (server, router) = server.serve(budget.server(tls), route, routes);
         let resources = Resources { server, multiaddrs: listeners, folder: folder.clone() };
         let handle = cluster.clone();
-        tokio::spawn(async move {
-            // The result is sent even if the driver panics. The node then counts as closed.
-            let result = tokio::spawn(loader.drive(Box::pin(driver))).await.unwrap_or(Err(Error::Closed));
+        let end = spawn_until_freed(loader.drive(Box::pin(driver)), async move {
             drop(monitors);
             resources.free(&handle).await;
-            ended.send_replace(Some(result));
         });
         Ok(Self {
             cluster,
@@ -154,9 +197,29 @@ impl NativeNode {
             join_addresses,
             tls_failures,
             doors,
+            dialler,
+            router,
+            instance: None,
             leaving: Arc::default(),
             end,
         })
+    }
+
+    /// Makes this observer the handle of an instance, which `run` runs until the observer has left.
+    pub(super) fn of_instance(
+        self,
+        place: Place,
+        state: watch::Receiver<instance::State>,
+        run: impl Future<Output = Result<(), Error>> + Send + 'static,
+        free: impl Future<Output = ()> + Send + 'static,
+    ) -> Self {
+        let observer = self.clone();
+        let end = spawn_until_freed(run, async move {
+            observer.leave().await;
+            free.await;
+        });
+        let Place { address, join_addresses, folder } = place;
+        Self { address, join_addresses, folder, router: None, instance: Some(state), end, ..self }
     }
 
     /// Waits until the driver has loaded and checked the store, after which it publishes a status.
@@ -174,10 +237,33 @@ impl NativeNode {
         &self.cluster
     }
 
+    /// Waits until this node has caught up, and the cluster can lose another node. In a rolling deployment, wait for
+    /// this before the next instance stops.
+    ///
+    /// Calls need no such wait: they block until there is a quorum.
+    ///
+    /// # Errors
+    /// [`Error::InvalidArgument`] if the node was started without [`peers`](crate::NativeBuilder::peers). If it stops
+    /// first, the error of [`stopped`](Self::stopped), or else [`Error::Closed`].
+    pub async fn ready(&self) -> Result<(), Error> {
+        let Some(mut state) = self.instance.clone() else {
+            return Err(Error::invalid("`ready` needs a node that was started with `peers`: use `statuses`"));
+        };
+        let is_ready = async { state.wait_for(|state| state.is_ready).await.is_ok() };
+        tokio::select! {
+            biased;
+            stopped = self.stopped() => stopped.and(Err(Error::Closed)),
+            true = is_ready => Ok(()),
+        }
+    }
+
     /// Shuts the node down gracefully: makes pending writes durable, notifies its peers and stops.
     ///
     /// HTTP requests in flight first get up to two seconds to complete. New ones are rejected. Then this does what
     /// [`Cluster::leave`] does. When it returns, the node's ports and its data directory are free.
+    ///
+    /// With [`peers`](crate::NativeBuilder::peers), a seat first goes to a spare, if there is one. It stops trying
+    /// after 20 s.
     ///
     /// If the disk is stalled, the directory stays locked until the disk responds, and [`stopped`](Self::stopped)
     /// returns [`Error::Storage`].
@@ -192,12 +278,13 @@ impl NativeNode {
 
     /// Returns the seat that the node was started with, or `None` for an observer.
     ///
-    /// A spare may since have been assigned a different seat.
+    /// A spare may since have been assigned a different seat. With [`peers`](crate::NativeBuilder::peers), this is the
+    /// seat that the instance holds now.
     pub fn seat(&self) -> Option<Seat> {
-        self.seat
+        self.instance.as_ref().map_or(self.seat, |state| state.borrow().seat)
     }
 
-    /// Returns the listen address, or `None` if the node does not listen.
+    /// Returns the listen address, or `None` if the node did not listen when it started.
     pub fn address(&self) -> Option<SocketAddr> {
         self.address
     }
@@ -257,11 +344,25 @@ impl NativeNode {
         self.leaving.get().cloned().unwrap_or(Ok(()))
     }
 
-    async fn ended(&self) -> Result<(), Error> {
+    pub(super) async fn ended(&self) -> Result<(), Error> {
         let mut end = self.end.clone();
         let result = end.wait_for(Option::is_some).await.map(|result| (*result).clone());
         result.ok().flatten().unwrap_or(Err(Error::Closed))
     }
+}
+
+/// Spawns `run` and then `free`, and publishes the result after both. If `run` panics, the node counts as closed.
+fn spawn_until_freed(
+    run: impl Future<Output = Result<(), Error>> + Send + 'static,
+    free: impl Future<Output = ()> + Send + 'static,
+) -> watch::Receiver<Option<Result<(), Error>>> {
+    let (ended, end) = watch::channel(None);
+    tokio::spawn(async move {
+        let result = tokio::spawn(run).await.unwrap_or(Err(Error::Closed));
+        free.await;
+        ended.send_replace(Some(result));
+    });
+    end
 }
 
 /// Starts the tasks that watch over a seat. Dropping the result aborts them.
@@ -280,7 +381,7 @@ fn monitor_seat(
     tasks
 }
 
-fn entropy() -> Result<[u8; 32], StartError> {
+pub(super) fn entropy() -> Result<[u8; 32], StartError> {
     let mut entropy = [0; 32];
     getrandom::fill(&mut entropy).map_err(|e| StartError::Entropy { reason: e.to_string() })?;
     Ok(entropy)
@@ -318,12 +419,12 @@ async fn check(State(doors): State<Arc<Doors>>, request: Request, next: Next) ->
 
 /// The response to a rejected request.
 #[cfg(feature = "_http")]
-fn refused(status: StatusCode, code: &'static str, why: String) -> Response {
+pub(super) fn refused(status: StatusCode, code: &'static str, why: String) -> Response {
     crate::http::problem(status, code, why)
 }
 
 #[cfg(not(feature = "_http"))]
-fn refused(status: StatusCode, _: &'static str, why: String) -> Response {
+pub(super) fn refused(status: StatusCode, _: &'static str, why: String) -> Response {
     (status, why).into_response()
 }
 

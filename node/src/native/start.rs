@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::storage::Capacity;
 use paxoskv_core::{Cluster, Error, Seat, Storage};
 use paxoskv_links::LinkSettings;
 use paxoskv_transport_ws::{Tls, WsConfig};
-use tokio::net::TcpListener;
 
 #[cfg(feature = "libp2p")]
 use super::addresses::default_multiaddr;
@@ -15,12 +15,12 @@ use super::budget::{Budget, Uses};
 #[cfg(feature = "disk")]
 use super::folder::data_folder;
 use super::links::Behaviour;
-use super::running::{Kept, NativeNode, Parts};
+use super::running::{Kept, NativeNode, Parts, Serving};
 use super::start_error::StartError;
 use super::{Keep, Listen, NativeBuilder};
 
 /// The default number of seats.
-const CLUSTER_SIZE: u8 = 3;
+pub(super) const CLUSTER_SIZE: u8 = 3;
 
 /// The default `auto_replace` for a node with in-memory storage.
 const REPLACE_IN_MEMORY: Duration = Duration::from_secs(10);
@@ -36,16 +36,22 @@ impl NativeBuilder {
     /// used. That includes a directory that is damaged, or belongs to another seat or cluster. Unreachable peers are
     /// not an error, because they may start later.
     pub async fn start(self) -> Result<NativeNode, StartError> {
+        if self.peers.is_some() {
+            return Box::pin(self.start_instance()).await;
+        }
         Ok(self.start_parts().await?.0)
     }
 
     /// Also returns the behaviour, if the node runs in an application's swarm.
     pub(super) async fn start_parts(mut self) -> Result<(NativeNode, Option<Behaviour>), StartError> {
+        if self.peers.is_some() {
+            return Err(Error::invalid("a node in a swarm takes no `peers`: give it a seat").into());
+        }
         let size = self.cluster_size.or(self.seat.map(|_| CLUSTER_SIZE));
         let seats = if self.spare || self.no_bootstrap { Seat::MAX } else { size.unwrap_or(CLUSTER_SIZE) };
         let seat = self.seat.map(|n| seat_of(n, seats)).transpose()?;
         let tls = self.load_tls().await?;
-        let listener = self.bind(seat).await?;
+        let server = self.bind(seat).await?;
         let budget = self.budget();
         let kept = self.open_store(seat).await?;
         let size_or_usual = size.unwrap_or(CLUSTER_SIZE).max(seat.map_or(0, Seat::get));
@@ -90,7 +96,7 @@ impl NativeBuilder {
         let parts = Parts {
             seat,
             kept,
-            listener,
+            server,
             links,
             by_ws,
             libp2p,
@@ -104,18 +110,22 @@ impl NativeBuilder {
         Ok((NativeNode::start(builder, parts)?.opened().await?, behaviour))
     }
 
-    async fn bind(&mut self, seat: Option<Seat>) -> Result<Option<TcpListener>, StartError> {
+    async fn bind(&mut self, seat: Option<Seat>) -> Result<Serving, StartError> {
         Ok(match (std::mem::replace(&mut self.listen, Listen::Default), seat) {
-            (Listen::Listener(listener), _) => Some(listener),
-            (Listen::Address(address), _) => Some(bind(&address, self.secret.is_some()).await?),
-            (Listen::Default, Some(seat)) => Some(bind(&default_address(seat), true).await?),
-            (Listen::Default, None) => None,
+            (Listen::Listener(listener), _) => Serving::Own(listener),
+            (Listen::Address(address), _) => Serving::Own(bind(&address, self.secret.is_some()).await?),
+            (Listen::Shared(address, _), _) => Serving::Shared(address),
+            (Listen::Default, Some(seat)) => Serving::Own(bind(&default_address(seat), true).await?),
+            (Listen::Default, None) => Serving::Nothing,
             #[cfg(feature = "libp2p")]
-            (Listen::Nowhere, _) => None,
+            (Listen::Nowhere, _) => Serving::Nothing,
         })
     }
 
-    async fn load_tls(&self) -> Result<Tls, StartError> {
+    pub(super) async fn load_tls(&self) -> Result<Tls, StartError> {
+        if let Listen::Shared(_, tls) = &self.listen {
+            return Ok(tls.clone());
+        }
         let mut tls = Tls::default();
         if let Some((chain, key)) = self.certificate.clone() {
             tls = tls.with_certificate(chain, key).await?;
@@ -127,7 +137,7 @@ impl NativeBuilder {
     }
 
     /// Divides the file descriptors, and lowers the core's link limit to fit.
-    fn budget(&mut self) -> Budget {
+    pub(super) fn budget(&mut self) -> Budget {
         let uses = Uses {
             http: cfg_select! { feature = "_http" => self.http, _ => false },
             libp2p: cfg_select! { feature = "libp2p" => self.libp2p.wanted, _ => false },
@@ -142,11 +152,12 @@ impl NativeBuilder {
 
     async fn open_store(&mut self, seat: Option<Seat>) -> Result<Kept, StartError> {
         let keep = std::mem::replace(&mut self.keep, Keep::Default);
-        if matches!(keep, Keep::Memory(_)) {
+        if matches!(keep, Keep::Memory(_) | Keep::NewMemory) {
             self.settings.auto_replace.get_or_insert(REPLACE_IN_MEMORY);
         }
         let kept = match (seat, keep) {
             (None, _) => Kept::Nothing,
+            (Some(_), Keep::NewMemory) => Kept::Memory(MemoryStorage::new()),
             (Some(_), Keep::Memory(storage)) => Kept::Memory(storage),
             #[cfg(feature = "disk")]
             (Some(_), Keep::Folder(folder)) => Kept::folder(folder).await?,
@@ -238,6 +249,8 @@ fn seat_of(n: u8, size: u8) -> Result<Seat, StartError> {
 
 #[cfg(test)]
 mod tests {
+    use tokio::net::TcpListener;
+
     use super::*;
     use crate::native;
 

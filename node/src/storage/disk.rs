@@ -278,7 +278,7 @@ impl Disk for Folder {
     }
 }
 
-fn make_folder(path: &Path) -> io::Result<()> {
+pub(super) fn make_folder(path: &Path) -> io::Result<()> {
     let made =
         path.ancestors().take_while(|folder| !folder.as_os_str().is_empty() && !folder.is_dir()).count();
     let mut builder = DirBuilder::new();
@@ -301,7 +301,7 @@ fn make_folder(path: &Path) -> io::Result<()> {
 }
 
 /// Options for files that only their owner can access.
-fn private() -> OpenOptions {
+pub(super) fn private() -> OpenOptions {
     let mut options = OpenOptions::new();
     options.read(true).write(true);
     #[cfg(unix)]

@@ -37,6 +37,8 @@ mod live;
 mod log;
 mod names;
 mod read;
+#[cfg(feature = "_ws")]
+mod record_file;
 mod replay;
 mod restore;
 mod segment;
@@ -60,6 +62,8 @@ use worker::{Job, Worker};
 pub use crate::deprecated::storage::*;
 pub use aside::Aside;
 pub use paxoskv_core::storage::*;
+#[cfg(feature = "_ws")]
+pub(crate) use record_file::RecordFile;
 
 use paxoskv_core::Opening;
 

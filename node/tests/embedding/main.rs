@@ -4,6 +4,7 @@
 
 mod decoding;
 mod failover;
+mod instances;
 mod lifecycle;
 mod recipes;
 #[path = "../../examples/service.rs"]

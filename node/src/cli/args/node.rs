@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{ArgAction, Args, ValueEnum};
+use clap::builder::ArgPredicate;
+use clap::{Arg, ArgAction, Args, ValueEnum};
 use paxoskv::memory::MemoryStorage;
 
 use super::parse::{GivenTicket, bytes, sizes, ticket, time};
@@ -16,14 +17,21 @@ pub(crate) struct DemoArgs {
 }
 
 #[derive(Args, Debug)]
-#[command(after_help = "\
-`paxoskv node 1`, `paxoskv node 2` and `paxoskv node 3` form a cluster on one machine. Without --join, a node looks \
-for its peers on the local ports from 7401.")]
+#[command(mut_args = with_defaults_for_peers, after_help = "\
+Run `paxoskv node --peers A,B,C` with the same options everywhere, or give each node a seat. `paxoskv node 1`, \
+`paxoskv node 2` and `paxoskv node 3` form a cluster on one machine: without --join, they try the local ports from \
+7401.")]
 pub(crate) struct NodeArgs {
     /// Seat (voting slot), from 1 to the cluster size; `_` takes the lowest that is free on this machine, or else
     /// starts a spare [default with --ticket or --spare: this machine's previous seat, or the lowest free one]
-    #[arg(env = "PAXOSKV_SEAT", value_name = "SEAT|_", required_unless_present_any = ["ticket", "spare"])]
+    #[arg(env = "PAXOSKV_SEAT", value_name = "SEAT|_", required_unless_present_any = ["ticket", "spare", "peers"])]
     pub(crate) seat: Option<SeatArg>,
+    /// All instances, as host:port, or one DNS name for them; they create the cluster and share out its seats, with
+    /// --peer-timeout 5s, --session-grace 8s and --auto-replace 10s by default
+    #[arg(long, env = "PAXOSKV_PEERS", value_name = "ADDR", value_delimiter = ',',
+          conflicts_with_all = ["seat", "ticket", "spare", "join", "no_bootstrap", "transport", "libp2p_listen",
+                                "libp2p_announce", "libp2p_relay"])]
+    pub(crate) peers: Vec<String>,
     /// Join ticket, or @FILE; prefer a file, because other users can see command lines
     #[arg(long, env = "PAXOSKV_TICKET", value_name = "TICKET", value_parser = ticket,
           conflicts_with_all = ["cluster", "cluster_size", "secret_file"])]
@@ -40,7 +48,7 @@ pub(crate) struct NodeArgs {
     /// Join an existing cluster of any size, copy its data and wait for a seat
     #[arg(long, env = "PAXOSKV_SPARE", action = ArgAction::SetTrue, conflicts_with = "cluster_size")]
     pub(crate) spare: bool,
-    /// Data directory; with `_`, the parent of one per seat [default: $XDG_DATA_HOME/paxoskv/CLUSTER/SEAT]
+    /// Data directory; with `_` or --peers, the parent of one per node [default: $XDG_DATA_HOME/paxoskv/CLUSTER/SEAT]
     #[arg(long, env = "PAXOSKV_DATA", value_name = "DIR", conflicts_with = "memory")]
     pub(crate) data: Option<PathBuf>,
     /// Keep data in memory only; it is lost when the node stops
@@ -49,7 +57,8 @@ pub(crate) struct NodeArgs {
     /// The store for `--memory`. It survives restarts of the node within this process.
     #[arg(skip)]
     pub(crate) storage: MemoryStorage,
-    /// Listen address; needs a secret unless it is loopback [default: 127.0.0.1, port 7400 + SEAT]
+    /// Listen address; needs a secret unless it is loopback [default: 127.0.0.1, port 7400 + SEAT; with --peers, the
+    /// first of them that can be bound]
     #[arg(long, env = "PAXOSKV_LISTEN", value_name = "ADDR")]
     pub(crate) listen: Option<String>,
     /// Another node: host:port, ws://…, wss://… or a multiaddr; repeatable [default: local ports from 7401; with libp2p
@@ -74,6 +83,17 @@ pub(crate) struct NodeArgs {
     pub(crate) secret_file: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) common: CommonArgs,
+}
+
+/// These are [`Settings::for_peers`](paxoskv::Settings::for_peers).
+fn with_defaults_for_peers(option: Arg) -> Arg {
+    let default = match option.get_id().as_str() {
+        "peer_timeout" => "5s",
+        "session_grace" => "8s",
+        "auto_replace" => "10s",
+        _ => return option,
+    };
+    option.default_value_if("peers", ArgPredicate::IsPresent, default)
 }
 
 #[derive(Args, Debug)]

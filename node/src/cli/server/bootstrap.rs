@@ -64,6 +64,7 @@ pub(crate) async fn run(args: BootstrapArgs) -> Result<Exit, Failure> {
 fn node_args(args: BootstrapArgs) -> NodeArgs {
     NodeArgs {
         seat: Some(SeatArg::Seat(1)),
+        peers: Vec::new(),
         ticket: None,
         shell: args.shell,
         cluster: args.cluster,

@@ -53,9 +53,7 @@ pub(super) async fn start_as(
     seat: u8,
     stands_in: Option<Seat>,
 ) -> Result<NativeNode, Failure> {
-    let settings = settings(args)?;
-    let mut builder =
-        native(&args.cluster).cluster_size(args.cluster_size).seat(seat).settings(settings).http();
+    let mut builder = builder(args, secret)?.seat(seat);
     if args.spare {
         builder = builder.spare();
     }
@@ -71,6 +69,25 @@ pub(super) async fn start_as(
         None if args.memory => builder.memory_in(args.storage.clone()),
         None => builder,
     };
+    if args.transport.contains(&TransportArg::Libp2p) {
+        builder = enable_libp2p(builder, args)?;
+    } else if let Some(option) = libp2p_option(args) {
+        let message = format!("{option} requires --transport libp2p or ws,libp2p");
+        return Err(Failure::new(Exit::Usage, message));
+    }
+    // With --join, the default ports are not tried: an unrelated cluster there would refuse this node.
+    if args.is_first {
+        builder = builder.join_nobody();
+    }
+    for address in &args.join {
+        builder = builder.join(address);
+    }
+    Ok(builder.start().await?)
+}
+
+/// A builder with the options that do not depend on the node's role.
+pub(super) fn builder(args: &NodeArgs, secret: &Option<Secret>) -> Result<NativeBuilder, Failure> {
+    let mut builder = native(&args.cluster).cluster_size(args.cluster_size).settings(settings(args)?).http();
     if let Some(bytes) = args.common.quota {
         builder = builder.quota(bytes);
     }
@@ -92,20 +109,7 @@ pub(super) async fn start_as(
     for name in &args.common.allow_host {
         builder = builder.allow_host(name);
     }
-    if args.transport.contains(&TransportArg::Libp2p) {
-        builder = enable_libp2p(builder, args)?;
-    } else if let Some(option) = libp2p_option(args) {
-        let message = format!("{option} requires --transport libp2p or ws,libp2p");
-        return Err(Failure::new(Exit::Usage, message));
-    }
-    // With --join, the default ports are not tried: an unrelated cluster there would refuse this node.
-    if args.is_first {
-        builder = builder.join_nobody();
-    }
-    for address in &args.join {
-        builder = builder.join(address);
-    }
-    Ok(builder.start().await?)
+    Ok(builder)
 }
 
 /// The first given option that only libp2p uses.
@@ -137,7 +141,7 @@ fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
         }
     }
     // A holder must detect the loss of its session well before other nodes do.
-    let suspend_after = session_grace / 2;
+    let suspend_after = if args.peers.is_empty() { session_grace / 2 } else { session_grace / 4 * 3 };
     let (auto_replace, keep_names_for) = (args.common.auto_replace, args.common.keep_names_for);
     let mut settings = Settings {
         peer_timeout,

@@ -7,7 +7,7 @@ use paxoskv::{NativeNode, Secret};
 use tracing::{info, warn};
 
 use super::launch::{banner, start, start_lowest, wait};
-use super::{auto_seat, shell, spare};
+use super::{auto_seat, instance, shell, spare};
 use crate::cli::args::{NodeArgs, SeatArg, TransportArg};
 use crate::cli::failure::{Exit, Failure, IN_USE};
 use crate::cli::system::{secret, signals};
@@ -23,6 +23,9 @@ pub(crate) async fn run(mut args: NodeArgs) -> Result<Exit, Failure> {
         None => secret::read(args.secret_file.as_deref()).await?,
     };
     let secret = with_second_secret(secret, &args).await?;
+    if !args.peers.is_empty() {
+        return instance::run(&args, &secret).await;
+    }
     if args.transport.is_empty() {
         args.transport.push(TransportArg::Ws);
     }

@@ -1,0 +1,171 @@
+//! The server that an instance's nodes share.
+//!
+//! Links and metrics go to the node with the store. The HTTP API and the application's routes go to the observer, so
+//! that their streams outlast a change of seat.
+
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::handler::Handler;
+use axum::http::{Method, StatusCode};
+use axum::response::{IntoResponse, Response};
+use axum::routing::any_service;
+use futures::{FutureExt, StreamExt};
+use paxoskv_core::transport::{CloseReason, Event};
+use paxoskv_core::{Cluster, Status, Transport, instance};
+use paxoskv_transport_ws::peers::REPORTS;
+use paxoskv_transport_ws::{Fetcher, Guard, Server, Tls, WsConfig, WsTransport};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use crate::native::running::refused;
+use crate::native::{NativeNode, StartError};
+
+pub(super) struct Front {
+    pub(super) fetcher: Fetcher,
+    guard: Guard,
+    /// Whether it serves `/healthz` and `/readyz`.
+    has_probes: bool,
+    client: Backend,
+    /// The latest node with the store, which may have stopped.
+    node: Mutex<Option<Backend>>,
+    /// `None` until the core has set one.
+    report: watch::Sender<Option<Vec<u8>>>,
+    reports: Router,
+    state: watch::Sender<instance::State>,
+    tasks: Mutex<JoinSet<()>>,
+}
+
+#[derive(Clone)]
+struct Backend {
+    cluster: Cluster,
+    router: Router,
+}
+
+impl Backend {
+    fn of(node: &NativeNode) -> Self {
+        Self { cluster: node.cluster().clone(), router: node.router.clone().unwrap_or_default() }
+    }
+
+    /// `None` once the node has stopped.
+    fn status(&self) -> Option<Status> {
+        let mut statuses = self.cluster.statuses();
+        let status = statuses.next().now_or_never().flatten();
+        status.filter(|_| statuses.next().now_or_never() != Some(None))
+    }
+
+    async fn serve(self, request: Request) -> Response {
+        any_service(self.router).call(request, ()).await
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Front {
+    pub(super) fn new(
+        client: &NativeNode,
+        links: WsConfig,
+        tls: Tls,
+        has_probes: bool,
+    ) -> Result<Arc<Self>, StartError> {
+        let (transport, reports) = WsTransport::with_tls(links, tls)?;
+        let (fetcher, guard, report) = (transport.fetcher(), transport.guard(), watch::Sender::new(None));
+        let mut tasks = JoinSet::new();
+        tasks.spawn(send_reports(transport, report.subscribe()));
+        Ok(Arc::new(Self {
+            fetcher,
+            guard,
+            has_probes,
+            client: Backend::of(client),
+            node: Mutex::default(),
+            report,
+            reports,
+            state: watch::Sender::default(),
+            tasks: Mutex::new(tasks),
+        }))
+    }
+
+    pub(super) fn serve(self: &Arc<Self>, server: Server, listener: TcpListener) {
+        let router = Router::new().fallback(dispatch).with_state(Arc::clone(self));
+        lock(&self.tasks).spawn(server.serve(listener, router.nest(REPORTS, self.reports.clone())));
+    }
+
+    /// Waits until the port is free.
+    pub(super) async fn close(&self) {
+        let mut tasks = std::mem::take(&mut *lock(&self.tasks));
+        tasks.shutdown().await;
+    }
+
+    pub(super) fn route_to(&self, node: &NativeNode) {
+        *lock(&self.node) = Some(Backend::of(node));
+    }
+
+    pub(super) fn answer_with(&self, report: Vec<u8>) {
+        self.report.send_replace(Some(report));
+    }
+
+    pub(super) fn show(&self, state: &instance::State) {
+        self.state.send_replace(state.clone());
+    }
+
+    pub(super) fn state(&self) -> watch::Receiver<instance::State> {
+        self.state.subscribe()
+    }
+
+    /// The answer to `/readyz`, unless the node that holds a seat gives it.
+    fn readiness(&self) -> Option<Response> {
+        let Some(status) = self.client.status() else {
+            return Some(refused(StatusCode::SERVICE_UNAVAILABLE, "Closed", "this node is leaving".into()));
+        };
+        let state = self.state.borrow().clone();
+        if !state.has_joined || !status.quorum {
+            let what = state.waits_for.unwrap_or_else(|| "the cluster".into());
+            return Some(refused(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "NoQuorum",
+                format!("{status}: waiting for {what}"),
+            ));
+        }
+        state.seat.is_none().then(|| format!("{status}\n").into_response())
+    }
+}
+
+async fn dispatch(State(front): State<Arc<Front>>, request: Request) -> Response {
+    let node = lock(&front.node).clone().filter(|node| node.status().is_some());
+    let path = request.uri().path();
+    let is_probe = front.has_probes
+        && [Method::GET, Method::HEAD].contains(request.method())
+        && front.guard.check(request.uri(), request.headers()).is_ok();
+    if is_probe
+        && path == "/readyz"
+        && let Some(response) = front.readiness()
+    {
+        return response;
+    }
+    let is_link = path == "/ws" || path.starts_with("/ws/relay/");
+    let is_about_store = front.has_probes && ["/healthz", "/readyz", "/metrics"].contains(&path);
+    match node {
+        Some(node) if is_link || is_about_store => node.serve(request).await,
+        None if is_link => {
+            (StatusCode::SERVICE_UNAVAILABLE, "this instance waits for its cluster").into_response()
+        }
+        // The observer would wait for a seat to answer.
+        None if is_probe && path == "/healthz" => "ok\n".into_response(),
+        _ => front.client.clone().serve(request).await,
+    }
+}
+
+/// Sends the report on each link, and closes it.
+async fn send_reports(mut transport: WsTransport, report: watch::Receiver<Option<Vec<u8>>>) {
+    loop {
+        if let Event::Up { link, .. } = poll_fn(|cx| transport.poll_event(cx)).await {
+            report.borrow().iter().for_each(|report| transport.send(link, report.clone()));
+            transport.close(link, CloseReason::Faulty("it is starting".into()));
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! The network and the disk of an instance with [`peers`](NativeBuilder::peers). The core makes its decisions.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `binding` | Resolving the peers, and finding an address of its own |
+//! | `home` | Where its record and its store are kept |
+//! | `directory` | Choosing a data directory |
+//! | `front` | The server that its nodes share |
+
+mod binding;
+#[cfg(feature = "disk")]
+mod directory;
+mod front;
+mod home;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use paxoskv_core::instance::{self, Plan, Record, State};
+use paxoskv_core::{Cluster, Error, Seat, Settings};
+use paxoskv_transport_ws::peers::{Peers, report_address};
+use paxoskv_transport_ws::{Server, Tls, WsConfig};
+use tokio::net::TcpListener;
+
+use super::addresses::{bind, default_to_tls};
+use super::running::{Place, entropy};
+use super::start::CLUSTER_SIZE;
+use super::{Keep, Listen, NativeBuilder, NativeNode, StartError, native};
+use crate::timer::TokioTimer;
+use front::Front;
+use home::Home;
+
+impl NativeBuilder {
+    pub(super) async fn start_instance(mut self) -> Result<NativeNode, StartError> {
+        let peers = self.check_peers()?;
+        if !self.has_settings {
+            self.settings = Settings::for_peers();
+        }
+        self.settings.auto_replace = self.settings.auto_replace.or(Settings::for_peers().auto_replace);
+        let size = self.cluster_size.unwrap_or(CLUSTER_SIZE);
+        if Seat::new(size).is_none() {
+            return Err(Error::invalid(format!("a cluster has 1 to {} seats", Seat::MAX)).into());
+        }
+        let plan =
+            Plan { size: peers.size(size), replace_after: self.settings.auto_replace.unwrap_or_default() };
+        let names = peers.listed().iter().filter(|peer| !peer.is_ip()).map(|peer| peer.host.clone());
+        self.links.allow_hosts.extend(names);
+        let tls = self.load_tls().await?;
+        let listener = match std::mem::replace(&mut self.listen, Listen::Default) {
+            Listen::Listener(listener) => Some(listener),
+            Listen::Address(address) => Some(bind(&address, self.secret.is_some()).await?),
+            _ => None,
+        };
+        let home = Home::new(&self)?;
+        let routes = std::mem::take(&mut self.routes);
+        let client = self.node_of_instance(None, &tls).routes(routes).start_parts().await?.0;
+        let mut unclaimed = super::shutdown::LeaveOnDrop(Some(client.cluster().clone()));
+        let links = WsConfig { max_relays: 0, ..self.links.clone() };
+        let has_probes = cfg_select! { feature = "_http" => self.http, _ => false };
+        let front = Front::new(&client, links, tls.clone(), has_probes)?;
+        let server = self.budget().server(tls.clone());
+        let mut host = Host { options: self, peers, tls, server, front, home, address: None, record: None };
+        host.record = host.try_open(listener).await?;
+        let (place, front) = (host.place(), Arc::clone(&host.front));
+        let run = instance::run(host, client.clone(), TokioTimer::new(), plan, entropy()?);
+        unclaimed.0 = None;
+        Ok(client.of_instance(place, front.state(), run, async move { front.close().await }))
+    }
+
+    /// Refuses the options that an instance decides itself.
+    fn check_peers(&self) -> Result<Peers, Error> {
+        let conflicts = [
+            ("seat", self.seat.is_some() || self.stands_in.is_some()),
+            ("spare", self.spare),
+            ("no_bootstrap", self.no_bootstrap),
+            ("join", self.join.is_some()),
+            ("any_cluster", self.cluster.is_none()),
+            ("memory_in", matches!(self.keep, Keep::Memory(_))),
+            ("libp2p", cfg_select! { feature = "libp2p" => self.libp2p.wanted, _ => false }),
+        ];
+        if let Some((option, _)) = conflicts.iter().find(|(_, is_set)| *is_set) {
+            return Err(Error::invalid(format!(
+                "`peers` cannot be used with `{option}`: remove one of them"
+            )));
+        }
+        let mut peers = self.peers.clone().unwrap_or_default();
+        if self.certificate.is_some() || self.ca_file.is_some() {
+            peers.iter_mut().for_each(default_to_tls);
+        }
+        Peers::parse(&peers).map_err(|why| Error::invalid(format!("peers: {why}")))
+    }
+
+    /// A builder for one of the instance's two nodes. Only the one with the store has an `address`.
+    fn node_of_instance(&self, address: Option<SocketAddr>, tls: &Tls) -> Self {
+        Self {
+            quota: self.quota.filter(|_| address.is_some()),
+            listen: Listen::Shared(address, tls.clone()),
+            secret: self.secret.clone(),
+            max_open_files: self.max_open_files,
+            links: self.links.clone(),
+            settings: self.settings.clone(),
+            #[cfg(feature = "_http")]
+            http: self.http,
+            ..native(self.cluster.clone().unwrap_or_default()).join_nobody()
+        }
+    }
+}
+
+impl instance::Node for NativeNode {
+    fn cluster(&self) -> &Cluster {
+        self.cluster()
+    }
+
+    fn dial(&self, addresses: &[String]) {
+        self.dialler.send(addresses.to_vec()).ok();
+    }
+
+    async fn ended(&self) -> Error {
+        tokio::select! {
+            biased;
+            refusal = self.cluster().refused() => refusal,
+            result = self.ended() => result.err().unwrap_or(Error::Closed),
+        }
+    }
+
+    async fn stop(&self) {
+        self.leave().await;
+    }
+}
+
+struct Host {
+    options: NativeBuilder,
+    peers: Peers,
+    tls: Tls,
+    server: Server,
+    front: Arc<Front>,
+    home: Home,
+    address: Option<SocketAddr>,
+    /// The record that `start` has found, until the core takes it.
+    record: Option<Record>,
+}
+
+impl Host {
+    /// Serves on `listener`, or else on a listed address, and opens a directory. Returns `None` without an address.
+    async fn try_open(&mut self, listener: Option<TcpListener>) -> Result<Option<Record>, StartError> {
+        let listener = match listener {
+            Some(listener) => Some(listener),
+            None => binding::bind_listed(&self.peers, self.options.secret.is_some()).await?,
+        };
+        let Some(listener) = listener else { return Ok(None) };
+        let record = self.home.open(self.options.cluster.as_deref().unwrap_or_default()).await?;
+        self.address = listener.local_addr().ok();
+        self.front.serve(self.server.clone(), listener);
+        Ok(Some(record))
+    }
+
+    fn place(&self) -> Place {
+        let scheme = if self.tls.has_certificate() { "wss://" } else { "" };
+        let join_addresses = self.address.iter().map(|address| format!("{scheme}{address}")).collect();
+        Place { address: self.address, join_addresses, folder: self.home.path() }
+    }
+}
+
+/// The error of an instance that is already running.
+fn failure(error: StartError) -> Error {
+    match error {
+        StartError::Cluster(error) => error,
+        StartError::Storage(error) => Error::Storage { why: error.to_string() },
+        other => Error::invalid(other.to_string()),
+    }
+}
+
+impl instance::Host for Host {
+    type Node = NativeNode;
+
+    async fn open(&mut self) -> Result<Option<Record>, Error> {
+        match self.record.take() {
+            Some(record) => Ok(Some(record)),
+            None => self.try_open(None).await.map_err(failure),
+        }
+    }
+
+    async fn save(&mut self, record: &Record) -> Result<(), Error> {
+        self.home.save(record).await.map_err(failure)
+    }
+
+    async fn discard_store(&mut self) -> Result<(), Error> {
+        self.home.discard_store().await.map_err(failure)
+    }
+
+    async fn start(&mut self, seat: Seat, size: Option<u8>) -> Result<NativeNode, Error> {
+        let builder = self.options.node_of_instance(self.address, &self.tls).seat(seat.get());
+        let builder = NativeBuilder {
+            keep: self.home.keep(),
+            cluster_size: size,
+            no_bootstrap: size.is_none(),
+            ..builder
+        };
+        let (node, _) = builder.start_parts().await.map_err(failure)?;
+        self.front.route_to(&node);
+        Ok(node)
+    }
+
+    async fn resolve(&self) -> Result<Vec<String>, String> {
+        binding::resolve(&self.peers).await
+    }
+
+    async fn ask(&self, address: &str) -> Result<Vec<u8>, String> {
+        self.front.fetcher.fetch(&report_address(address)?).await
+    }
+
+    fn answer_with(&self, report: Vec<u8>) {
+        self.front.answer_with(report);
+    }
+
+    fn show(&self, state: &State) {
+        self.front.show(state);
+    }
+
+    fn warn(&self, text: &str) {
+        tracing::warn!("{text}");
+    }
+}
