@@ -152,7 +152,11 @@ export class LogFile {
 
   /** @type {(body: Uint8Array, start: number) => void} Applies or removes the pad, in place. */
   #mask(body, start) {
-    for (let at = 0; at < body.length; at++) body[at] = (body[at] ?? 0) ^ (this.#pad[(start + at) % PAD] ?? 0);
+    const [pad, length] = [this.#pad, body.length];
+    // A division for each byte would take most of the time of a rewrite.
+    for (let at = 0, inPad = start % PAD; at < length; inPad = 0) {
+      for (; inPad < PAD && at < length; at++, inPad++) body[at] = (body[at] ?? 0) ^ (pad[inPad] ?? 0);
+    }
   }
 
   /** @type {(bytes: Uint8Array, start: number) => Uint8Array | undefined} The body, if an intact frame starts here. */
