@@ -5,7 +5,7 @@ import globals from "globals";
 
 import { EXEMPT } from "./exempt.js";
 
-const NODE_SCRIPTS = ["**/*.mjs", "web/lint/*.js", "web/examples/members/*.js"];
+const NODE_SCRIPTS = ["**/*.mjs", "web/lint/*.js", "web/js/node/*.js", "web/examples/{cron,members}/*.js"];
 
 export default [
   { ignores: [...EXEMPT, "**/target/", "**/.wrangler/", "**/pkg/", "tests/compat/frozen/"] },

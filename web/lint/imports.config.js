@@ -11,6 +11,7 @@ const MAY_IMPORT = {
   "deprecated.js": ["member/", "common/"],
   "webrtc.js": ["webrtc/", "common/"],
   "workerd.js": ["workerd/", "common/"],
+  "node.js": ["node/", "common/"],
   "testing.js": ["testing/"],
   "http.js": ["http/"],
   "lite.js": ["lite/"],
@@ -22,6 +23,7 @@ const MAY_IMPORT = {
   "webrtc/": [...MEMBER, "browser/"],
   "rust/": [...MEMBER, "browser/"],
   "workerd/": MEMBER,
+  "node/": MEMBER,
 
   "testing/": MEMBER,
   "member/": ["storage/", "browser/", "common/"],

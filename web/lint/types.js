@@ -9,6 +9,8 @@ import { fileURLToPath } from "node:url";
 import { EXEMPT } from "./exempt.js";
 
 const SOURCE_DIRECTORIES = ["bench/js", "web/js", "web/www"];
+/** Only these may use the modules and globals of Node. */
+const FOR_NODE = /^(web\/js\/node|bench\/js\/instances)[./]/;
 const OPTIONS = [
   ["--allowJs", "--checkJs", "--strict", "--noUncheckedIndexedAccess", "--noEmit", "--pretty", "false"],
   ["--target", "es2023", "--module", "esnext", "--moduleResolution", "bundler"],
@@ -21,13 +23,23 @@ const files = SOURCE_DIRECTORIES.flatMap((directory) =>
 ).filter((file) => /\.[mc]?js$/.test(file) && !EXEMPT.includes(file));
 
 const tsc = fileURLToPath(new URL("../node_modules/typescript/bin/tsc", import.meta.url));
-const run = spawnSync(process.execPath, [tsc, ...OPTIONS, ...files], { cwd: root, encoding: "utf8" });
-// An error starts at the left margin, and its further lines are indented.
-const all = `${run.stdout}${run.stderr}`.split(/\n(?=\S)/).filter((error) => error.trim() !== "");
-const errors = all.filter((error) => !EXEMPT.some((file) => error.startsWith(`${file}(`)));
 
-if (errors.length > 0 || (run.status !== 0 && all.length === 0)) {
-  console.error(errors.join("\n") || `tsc failed: ${run.error ?? run.signal ?? run.status}`);
+function check(group, ...options) {
+  const run = spawnSync(process.execPath, [tsc, ...OPTIONS, ...options, ...group], { cwd: root, encoding: "utf8" });
+  // An error starts at the left margin, and its further lines are indented.
+  const all = `${run.stdout}${run.stderr}`.split(/\n(?=\S)/).filter((error) => error.trim() !== "");
+  if (run.status !== 0 && all.length === 0) return [`tsc failed: ${run.error ?? run.signal ?? run.status}`];
+  return all.filter((error) => !EXEMPT.some((file) => error.startsWith(`${file}(`)));
+}
+
+const forNode = files.filter((file) => FOR_NODE.test(file));
+const errors = [
+  ...check(files.filter((file) => !forNode.includes(file))),
+  ...check(forNode, "--types", "node", "--typeRoots", "web/node_modules/@types"),
+];
+
+if (errors.length > 0) {
+  console.error(errors.join("\n"));
   process.exitCode = 1;
 } else {
   console.log(`${files.length} source files pass strict tsc`);

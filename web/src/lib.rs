@@ -31,6 +31,7 @@
 //! | `answer` | CBOR encoding of results and errors |
 //! | `ports` | Transport, storage and timer, backed by JavaScript objects |
 //! | `native` | Links to native nodes (features `ws` and `libp2p`) |
+//! | `instance` | Instances with a list of peers (feature `node`) |
 //! | `webrtc` | Links to other browsers (feature `webrtc`) |
 //! | `room` | The seating and recovery of a room (feature `webrtc`) |
 //! | `entries` | The format of a store's log entries |
@@ -38,7 +39,11 @@
 
 #[cfg(target_family = "wasm")]
 mod answer;
-#[cfg(all(target_family = "wasm", feature = "ws", not(any(feature = "libp2p", feature = "library"))))]
+#[cfg(all(
+    target_family = "wasm",
+    feature = "ws",
+    not(any(feature = "libp2p", feature = "library", feature = "node"))
+))]
 mod backup;
 #[cfg(target_family = "wasm")]
 mod call;
@@ -46,6 +51,8 @@ mod call;
 mod claim;
 #[cfg(any(test, target_family = "wasm"))]
 mod entries;
+#[cfg(all(target_family = "wasm", feature = "node", not(feature = "library")))]
+mod instance;
 #[cfg(all(target_family = "wasm", feature = "library"))]
 mod library;
 #[cfg(all(target_family = "wasm", not(feature = "library")))]
@@ -67,6 +74,8 @@ mod start;
 #[cfg(all(target_family = "wasm", feature = "webrtc", not(feature = "library")))]
 mod webrtc;
 
+#[cfg(all(target_family = "wasm", feature = "node", not(feature = "library")))]
+pub use instance::{Handle, Instance, new_record, read_record};
 #[cfg(all(target_family = "wasm", feature = "ws", not(feature = "library")))]
 pub use native::has_web_sockets;
 #[cfg(all(target_family = "wasm", feature = "libp2p", not(feature = "library")))]

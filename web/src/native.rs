@@ -35,10 +35,12 @@ impl Nodes {
         settings: &Settings,
         clock: &Clock,
     ) -> Result<Self, Error> {
-        let secret = setup.get("secret").dyn_into::<Uint8Array>().ok();
-        let secret = secret.and_then(|secret| Secret::new(&secret.to_vec()).ok());
+        let secret = secret(setup);
         let mut addresses = Vec::new();
         let has_sockets = read::<paxoskv_transport_ws::address::Address>(setup, "ws", &mut addresses)?;
+        // An instance gets its addresses later, and is reached through its own listener.
+        let (has_sockets, is_seated) =
+            if cfg!(feature = "node") { (true, false) } else { (has_sockets, is_seated) };
         let sockets =
             has_sockets.then(|| WebSockets::new(secret.clone(), clock.clone()).max_frame(settings.max_frame));
         Ok(Self {
@@ -55,6 +57,16 @@ impl Nodes {
             addresses,
         })
     }
+
+    #[cfg(feature = "node")]
+    pub(crate) fn remote(&self) -> Option<paxoskv_transport_ws::Remote> {
+        self.sockets.as_ref().map(WebSockets::remote)
+    }
+}
+
+pub(crate) fn secret(setup: &Setup) -> Option<Secret> {
+    let secret = setup.get("secret").dyn_into::<Uint8Array>().ok();
+    secret.and_then(|secret| Secret::new(&secret.to_vec()).ok())
 }
 
 /// Checks that each address in `option` parses as `A`, and appends it. Returns whether there were any.

@@ -37,11 +37,23 @@ fn warn_once(text: &str) {
 pub struct Node {
     pub(crate) cluster: Cluster,
     driver: Option<LocalBoxFuture<'static, Result<(), Error>>>,
+    #[cfg(feature = "node")]
+    pub(crate) remote: Option<paxoskv_transport_ws::Remote>,
 }
 
 impl Node {
     pub(crate) fn new(cluster: Cluster, driver: LocalBoxFuture<'static, Result<(), Error>>) -> Self {
-        Self { cluster: cluster.warn_with(warn_once), driver: Some(driver) }
+        Self {
+            cluster: cluster.warn_with(warn_once),
+            driver: Some(driver),
+            #[cfg(feature = "node")]
+            remote: None,
+        }
+    }
+
+    #[cfg(feature = "node")]
+    pub(crate) fn with_remote(self, remote: Option<paxoskv_transport_ws::Remote>) -> Self {
+        Self { remote, ..self }
     }
 }
 

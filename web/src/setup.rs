@@ -46,11 +46,14 @@ impl Setup {
     }
 
     pub(crate) fn settings(&self) -> Settings {
+        let defaults = match cfg!(feature = "node") {
+            true => Settings::for_peers(),
+            false => Settings { yields_to_newer: true, ..Settings::default() },
+        };
         let mut settings = Settings {
-            auto_replace: self.number("autoReplace").map(duration),
+            auto_replace: self.number("autoReplace").map(duration).or(defaults.auto_replace),
             first_seat_founds: self.flag("firstSeatFounds"),
-            yields_to_newer: true,
-            ..Settings::default()
+            ..defaults
         };
         for (name, setting) in [
             ("sessionGrace", &mut settings.session_grace),

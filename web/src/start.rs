@@ -33,12 +33,17 @@ pub fn start(
     let builder = setup.builder(name, entropy).settings(settings);
     let builder = builder.storage(Log::new(disk)).transport(Maybe(links.map(Tabs::new))).timer(clock);
     Call::new(async move {
+        #[cfg(feature = "node")]
+        let remote = nodes.as_ref().ok().and_then(Nodes::remote);
         #[cfg(feature = "ws")]
         let builder = native::link(builder, nodes?).await?;
         #[cfg(feature = "webrtc")]
         let builder = builder.transport(Maybe(devices?));
         let (cluster, driver) = builder.build()?;
-        Ok::<_, Error>(Node::new(cluster, Box::pin(driver)))
+        let node = Node::new(cluster, Box::pin(driver));
+        #[cfg(feature = "node")]
+        let node = node.with_remote(remote);
+        Ok::<_, Error>(node)
     })
 }
 

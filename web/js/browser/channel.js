@@ -11,7 +11,7 @@
 // **These messages stay as they are.** A page may have been open for many releases. It gets a link to tabs of later ones, and the first frame
 // there is a Hello. By that it learns which protocol they speak, or that it is outdated.
 
-import { refused } from "../common/errors.js";
+import { lacks, refused } from "../common/errors.js";
 import { whileAwake } from "./page.js";
 
 const MARK = "1";
@@ -32,7 +32,7 @@ export class Channel {
   #isOpen = true;
 
   constructor(name, handle) {
-    if (!globalThis.BroadcastChannel) throw refused("this browser has no BroadcastChannel, which tabs need");
+    if (!globalThis.BroadcastChannel) throw refused(lacks("BroadcastChannel, which tabs need"));
     try {
       this.#channel = new BroadcastChannel(name);
     } catch (error) {

@@ -1,6 +1,6 @@
 // Databases and transactions of IndexedDB, as promises.
 
-import { describe, ignore } from "../common/errors.js";
+import { describe, ignore, lacks } from "../common/errors.js";
 
 /** Why a database cannot be used any more. Safari closes databases while the device sleeps; all browsers do when the site's data are deleted. */
 export const DELETED = "it was deleted";
@@ -47,7 +47,7 @@ export class Database {
   async open(name, version, make) {
     let upgrade;
     try {
-      if (!globalThis.indexedDB) throw new DOMException("this browser has no IndexedDB", "NotSupportedError");
+      if (!globalThis.indexedDB) throw new DOMException(lacks("IndexedDB"), "NotSupportedError");
       const request = indexedDB.open(name, version);
       request.onblocked = () => console.warn("paxoskv: a hung tab of an older release blocks the database: reload or close it");
       request.onupgradeneeded = () => ((upgrade = request.transaction), make(request.result, upgrade));

@@ -1,13 +1,13 @@
 // Web Locks. A lock has one holder at most among the tabs, and is free the moment that its holder closes, crashes or goes to another page.
 
-import { describe, ignore, refused } from "../common/errors.js";
+import { describe, ignore, lacks, refused } from "../common/errors.js";
 
 function manager() {
   if (globalThis.navigator?.locks) return navigator.locks;
   throw refused(
     globalThis.isSecureContext === false
       ? "Web Locks need a secure context (https or localhost)"
-      : "this browser has no Web Locks, which tabs need to assign seats and detect closed tabs",
+      : lacks("Web Locks, which tabs need to assign seats and detect closed tabs"),
   );
 }
 

@@ -31,3 +31,9 @@ export function messageOf(thrown) {
 
 /** For a promise whose outcome is of no use to anybody. */
 export function ignore() {}
+
+/** Says that an API for tabs is missing. A server runtime is pointed to its own entry. */
+export function lacks(what) {
+  const advice = globalThis["process"]?.versions?.node ? '; outside browsers, import "paxoskv/node"' : "";
+  return `this browser has no ${what}${advice}`;
+}

@@ -41,7 +41,7 @@ function spaceIn(directory) {
   return { own: bytes, all: (blocks - bfree + bavail) * bsize };
 }
 
-/** @typedef {{ dials?: boolean, usesSiteData?: boolean }} Plan */
+/** @typedef {{ dials?: boolean, usesSiteData?: boolean, maxDefaultQuota?: number }} Plan */
 
 /** @param {Plan} plan */
 async function fromSite({ dials, usesSiteData }) {
@@ -56,7 +56,7 @@ async function fromSite({ dials, usesSiteData }) {
  */
 export async function defaultQuota(plan) {
   const limits = await Promise.all([fromMemory(), fromSite(plan)].map((limit) => limit.catch(() => 0)));
-  const bytes = Math.ceil(Math.min(MEMORY / 16, ...limits.filter(Boolean)));
+  const bytes = Math.ceil(Math.min(plan.maxDefaultQuota ?? MEMORY / 16, ...limits.filter(Boolean)));
   return () => bytes;
 }
 

@@ -9,7 +9,7 @@ import { PaxosError, join } from "../../pkg/paxoskv.js";
 import { fakeLinks, fakeStorage } from "../hooks/fakes.mjs";
 
 test("all entry points share one error class", async () => {
-  for (const entry of ["ws/paxoskv", "libp2p/paxoskv", "webrtc", "http", "lite"]) {
+  for (const entry of ["ws/paxoskv", "libp2p/paxoskv", "webrtc", "http", "lite", "node"]) {
     assert.equal((await import(`../../pkg/${entry}.js`)).PaxosError, PaxosError, entry);
   }
   const client = await join({ ticket: "pass1.x", http: "/" });

@@ -95,8 +95,15 @@ pub(crate) fn clippy_wasm() -> Result<(), String> {
     let nodes: &[&str] = &["-p", "paxoskv-core", "-p", "paxoskv-web", "--test", "nodes"];
     // The other tests of WebSockets are native.
     let sockets: &[&str] = &["-p", "paxoskv-transport-ws", "--lib", "--test", "browser"];
-    let webrtc: &[&str] =
-        &["-p", "paxoskv-transport-webrtc", "-p", "paxoskv-web", "--features=webrtc", "--lib", "--tests"];
+    let webrtc: &[&str] = &[
+        "-p",
+        "paxoskv-transport-webrtc",
+        "-p",
+        "paxoskv-web",
+        "--features=webrtc,node",
+        "--lib",
+        "--tests",
+    ];
     let lints =
         [everything, nodes, sockets, webrtc].map(|what| clippy(&[&["--target", WASM], what].concat()));
     all_errors(lints.into_iter().chain([rust_tabs::check(), wasi()]))

@@ -26,16 +26,18 @@ struct Build {
     largest: usize,
 }
 
-/// The entries `paxoskv`, `paxoskv/ws`, `paxoskv/libp2p` and `paxoskv/webrtc`.
-const BUILDS: [Build; 4] = [
+/// The entries `paxoskv`, `paxoskv/ws`, `paxoskv/libp2p`, `paxoskv/webrtc` and `paxoskv/node`.
+const BUILDS: [Build; 5] = [
     Build { folder: "", features: &["--no-default-features"], largest: 340_000 },
     Build { folder: "ws", features: &[], largest: 382_000 },
     Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 740_000 },
     Build { folder: WEBRTC, features: &["--no-default-features", "--features", "webrtc"], largest: 408_000 },
+    Build { folder: FOR_NODE, features: &["--features", "node"], largest: 420_000 },
 ];
 
-/// The build whose entry has its own API, and so is not a copy of [`ENTRY`].
+/// The builds whose entries have their own API, and so are not copies of [`ENTRY`].
 const WEBRTC: &str = "webrtc";
+const FOR_NODE: &str = "node";
 
 /// The files of the bindings: as the tool names them, and as the package does.
 const GLUE: &[(&str, &str)] =
@@ -202,13 +204,16 @@ pub(crate) fn lay_out_glue(made: &Path, folder: &Path) -> Result<(), String> {
 }
 
 /// Makes a build dial through `lib/sockets.js`. The bindings get a copy, because applications may serve them alone. It
-/// goes at the end, which the bindings for workerd leave out.
+/// goes at the end, which the bindings for workerd leave out. The build for Node uses the package `ws` instead.
 fn wrap_sockets(package: &Path, folder: &str) -> Result<(), String> {
     let read = |file: &Path| fs::read_to_string(file).map_err(failed(file));
     let module = read(&package.join("lib/sockets.js"))?.replace("\nexport ", "\n");
     let file = package.join(folder).join("glue.js");
     let glue = read(&file)?;
-    let wrapped = format!("{glue}\nconst WebSocket = (() => {{\n{module}return openSocket;\n}})();\n");
+    let wrapped = match folder {
+        FOR_NODE => format!("{glue}\nimport {{ dial as WebSocket }} from \"./socket.js\";\n"),
+        _ => format!("{glue}\nconst WebSocket = (() => {{\n{module}return openSocket;\n}})();\n"),
+    };
     fs::write(&file, wrapped).map_err(failed(&file))
 }
 
@@ -241,7 +246,7 @@ fn publish_common_as_lib(directory: &Path) -> Result<(), String> {
 
 /// Puts the entry of a build into a folder of the package. All builds share the modules in the package's root.
 pub(crate) fn lay_out_entry(package: &Path, folder: &str) -> Result<(), String> {
-    for name in ENTRY.iter().filter(|_| !folder.is_empty() && folder != WEBRTC) {
+    for name in ENTRY.iter().filter(|_| !["", WEBRTC, FOR_NODE].contains(&folder)) {
         let (from, to) = (package.join(name), package.join(folder).join(name));
         let text = fs::read_to_string(&from).map_err(failed(&from))?;
         let text = text.replace("\"./lib/", "\"../lib/").replace("\"./types/", "\"../types/");

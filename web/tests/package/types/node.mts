@@ -3,6 +3,7 @@
 import type * as http from "../../../pkg/http.js";
 import type {} from "../../../pkg/libp2p/paxoskv.js";
 import type * as lite from "../../../pkg/lite.js";
+import * as node from "../../../pkg/node.js";
 import type {} from "../../../pkg/react.js";
 import type {} from "../../../pkg/testing.js";
 import type * as webrtc from "../../../pkg/webrtc.js";
@@ -50,4 +51,12 @@ export async function useHttp(cluster: http.Client, declared: http.LockOptions) 
   await cluster.lock("l", declared, (held) => held.fencingToken);
   await cluster.update(["k", 1], () => 1, { expiresIn: 1000 });
   await cluster.put("k", 1, { expiresIn: "10s", until: new Date() });
+}
+
+export async function useInstance() {
+  // @ts-expect-error an instance needs its peers
+  await node.join("jobs", { secret: process.env.SECRET });
+  const cluster = await node.join("jobs", { peers: ["app1:7401"] as const, secret: process.env.SECRET });
+  await cluster.ready({ timeout: 1000 });
+  await cluster.lock("l", (held) => [held.fencingToken, cluster.address]);
 }

@@ -1,0 +1,67 @@
+import type { CallOptions, Cluster, Milliseconds } from "./types/cluster.js";
+
+export * from "./types/cluster.js";
+
+/** For `join`. Every instance gets the same options. */
+export interface InstanceOptions extends CallOptions {
+  /**
+   * The instances' addresses, as `host:port`, or one DNS name that resolves to all of them. A single IP address or
+   * `localhost` gives a cluster of one. The instance listens on the first that it can bind, or else is an observer.
+   */
+  peers: string | readonly string[];
+  /** Authenticates and encrypts the links. Required for any address but loopback; use at least 16 random bytes. */
+  secret?: string | Uint8Array | undefined;
+  /** A parent directory, which one machine's instances can share. Default: `$XDG_DATA_HOME/paxoskv/CLUSTER`. */
+  data?: string | undefined;
+  /** Keeps the data in memory only. It is lost if most instances stop together. */
+  memory?: boolean | undefined;
+  /** The address to listen on, such as `0.0.0.0:7401`, if the listed one is a published port. */
+  listen?: string | undefined;
+  /** The number of seats of a new cluster. Default: 3. A shorter list of peers gives fewer. */
+  clusterSize?: number | undefined;
+  /** A seat that is absent this long goes to a spare. Default: 10 s. */
+  autoReplace?: Milliseconds | undefined;
+  /** An instance's locks pass on once a quorum has had no contact with it for this long. Default: 8 s. */
+  sessionGrace?: Milliseconds | undefined;
+  /**
+   * An instance gives up its locks after this long without a quorum. Its event loop may be blocked for almost two
+   * thirds of this. Default: three quarters of `sessionGrace`.
+   */
+  suspendAfter?: Milliseconds | undefined;
+  /** A link is closed after this much silence. Default: 5 s. */
+  peerTimeout?: Milliseconds | undefined;
+  /** The time between pings. Default: 500 ms. */
+  heartbeat?: Milliseconds | undefined;
+  /** The longest key, in bytes of its CBOR. Default: 4 KiB. */
+  maxKey?: number | undefined;
+  /** The longest value, in bytes of its CBOR. Default: 1 MiB. */
+  maxValue?: number | undefined;
+  /** The store's size beyond which writes get `StoreFull`. Default: 64 MiB, or less on a small machine. */
+  quota?: number | undefined;
+  /** Makes open watches throw `Closed` after `leave()`. */
+  throwOnLeave?: boolean | undefined;
+}
+
+/** A member of the cluster. Its calls are the same whether it holds a seat, is a spare or only observes. */
+export interface Instance extends Cluster {
+  /** The address that it listens on, or `undefined` while it is an observer. */
+  readonly address: string | undefined;
+  /**
+   * Resolves once this instance has caught up, and the cluster can lose another. In a rolling deployment, wait for this
+   * before the next instance stops. Other calls need no such wait: they block until there is a quorum.
+   */
+  ready(options?: CallOptions): Promise<void>;
+  /**
+   * Releases this instance's locks, and gives its seat to a spare if one has caught up. The process can then exit. Call
+   * it on `SIGTERM`.
+   */
+  leave(): Promise<void>;
+}
+
+/**
+ * Starts an instance, without waiting for the others. The cluster is created once all listed instances have answered.
+ *
+ * Rejects with `InvalidArgument` if an option is wrong or `listen` cannot be bound, and with `Storage` if the data
+ * directory cannot be used. An instance that fails later resolves `closed` to the reason.
+ */
+export function join(name: string, options: InstanceOptions): Promise<Instance>;

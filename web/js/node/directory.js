@@ -1,0 +1,177 @@
+// An instance's data directory, `node-N`, within a parent that several instances may share.
+
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { mkdir, open, readFile, readdir, rename, rm } from "node:fs/promises";
+import { homedir } from "node:os";
+import { dirname, isAbsolute, join, resolve } from "node:path";
+
+import { decode } from "../common/decode.js";
+import { messageOf } from "../common/errors.js";
+import { toError } from "../member/calls.js";
+import { DIRECTORY_MODE, FILE_MODE } from "../storage/private_files.js";
+import { tryLock } from "./directory_lock.js";
+import { newRecord, readRecord } from "./glue.js";
+
+/** @typedef {{ bytes: Uint8Array, cluster: string, hasCluster: boolean, isSeated: boolean }} InstanceRecord */
+/** @typedef {{ directory: Directory, record: Uint8Array }} Opened */
+
+const [RECORD, STORE, OLD_STORE, COPIED] = ["instance", "store", "unused", "refused-copy"];
+const NATIVE_STORE = /^store(-\d+-\d+\.\w+|\.redb)$/;
+
+/** The same as that of native nodes. */
+export function defaultParent(/** @type {string} */ cluster) {
+  const { XDG_DATA_HOME = "" } = process.env;
+  const home = isAbsolute(XDG_DATA_HOME) ? XDG_DATA_HOME : join(homedir(), ".local/share");
+  const escape = (/** @type {string} */ text) => Buffer.from(text).toString("hex").replace(/../g, "%$&");
+  return join(home, "paxoskv", cluster.replace(/^\.|[^\w.-]/gu, escape) || "%");
+}
+
+/** @type {(cluster: string, hasCluster: boolean) => Uint8Array} */
+export const firstRecord = (cluster, hasCluster) => newRecord(cluster, randomBytes(16), hasCluster);
+
+export class Directory {
+  #path;
+  #lock;
+
+  /**
+   * Locks a directory of this cluster. Those whose store has held a seat come first, so that a restart of fewer
+   * instances finds a quorum.
+   *
+   * @type {(parent: string, cluster: string) => Promise<Opened>}
+   */
+  static async choose(parent, cluster) {
+    await makeDirectory(resolve(parent));
+    const path = (/** @type {number} */ number) => resolve(parent, `node-${number}`);
+    const names = await readdir(parent);
+    if (names.some((name) => /^log-\d+$/.test(name))) {
+      throw new Error('it has the store of a member from "paxoskv/ws", which instances cannot take over');
+    }
+    const numbers = names.flatMap((name) => /^node-([1-9]\d{0,8})$/.exec(name)?.[1] ?? []).map(Number);
+    const existing = await Promise.all(numbers.map(async (number) => ({ number, record: await read(path(number)) })));
+    const rank = (/** @type {(typeof existing)[number]} */ { record }) => (record?.isSeated ? 0 : 1);
+    const own = existing.filter(({ record }) => (record?.cluster ?? cluster) === cluster);
+    const queue = own.sort((one, other) => rank(one) - rank(other) || one.number - other.number);
+    for (let last = Math.max(0, ...numbers); ; ) {
+      const found = await Directory.#take(path(queue.shift()?.number ?? ++last), cluster);
+      if (found) return found;
+    }
+  }
+
+  /** @type {(path: string, cluster: string) => Promise<Opened | undefined>} */
+  static async #take(path, cluster) {
+    await makeDirectory(path);
+    const lock = await tryLock(path);
+    if (!lock) return undefined;
+    try {
+      const [directory, stored] = [new Directory(path, lock), await read(path)];
+      if (stored && stored.cluster !== cluster) return await lock.release().then(() => undefined);
+      directory.#check(Boolean(stored));
+      const record = stored?.bytes ?? firstRecord(cluster, await hasNativeData(dirname(path), cluster));
+      if (!stored) await directory.save(record);
+      return { directory, record };
+    } catch (error) {
+      await lock.release();
+      throw error;
+    }
+  }
+
+  /**
+   * @param {string} path
+   * @param {import("./directory_lock.js").Lock} lock
+   */
+  constructor(path, lock) {
+    this.#path = path;
+    this.#lock = lock;
+  }
+
+  get store() {
+    return join(this.#path, STORE);
+  }
+
+  /** @param {boolean} hasRecord */
+  #check(hasRecord) {
+    if (!hasRecord && existsSync(this.store)) {
+      throw new Error(`${join(this.#path, RECORD)} is missing: delete its directory, and the instance rejoins`);
+    }
+    if (existsSync(join(this.#path, COPIED))) {
+      throw new Error(
+        `${this.#path} was refused because another copy of it was running: if the other seats are a quorum, delete ` +
+          'it, and the instance rejoins; otherwise see "Copied directories" in docs/operations/recovery.md',
+      );
+    }
+  }
+
+  /** @param {Uint8Array} record */
+  async save(record) {
+    await this.#write(`${RECORD}.part`, record);
+    await rename(join(this.#path, `${RECORD}.part`), join(this.#path, RECORD));
+    await syncNames(this.#path);
+  }
+
+  /** Keeps the directory from starting again. Two copies would otherwise keep taking the seat from each other. */
+  async markCopied() {
+    await this.#write(COPIED, new Uint8Array());
+    await syncNames(this.#path);
+  }
+
+  async discardStore() {
+    if (!existsSync(this.store)) return;
+    await rm(join(this.#path, OLD_STORE), { recursive: true, force: true });
+    await rename(this.store, join(this.#path, OLD_STORE));
+    await syncNames(this.#path);
+  }
+
+  close() {
+    return this.#lock.release();
+  }
+
+  /** @type {(name: string, bytes: Uint8Array) => Promise<void>} */
+  async #write(name, bytes) {
+    const file = await open(join(this.#path, name), "w", FILE_MODE);
+    await file.writeFile(bytes).then(() => file.sync()).finally(() => file.close());
+  }
+}
+
+/** @type {(directory: string) => Promise<InstanceRecord | undefined>} */
+async function read(directory) {
+  const path = join(directory, RECORD);
+  const bytes = await readFile(path).catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error)));
+  try {
+    return bytes && { ...decode(readRecord(bytes)), bytes };
+  } catch (thrown) {
+    throw new Error(`${path}: ${messageOf(toError(thrown))}`, { cause: thrown });
+  }
+}
+
+/**
+ * Whether a native node keeps this cluster in `parent`. An empty cluster must not take the place of its data.
+ *
+ * @type {(parent: string, cluster: string) => Promise<boolean>}
+ */
+async function hasNativeData(parent, cluster) {
+  const entries = await readdir(parent, { withFileTypes: true });
+  const numbered = entries.filter((entry) => entry.isDirectory() && /^\d+$/.test(entry.name));
+  for (const directory of [parent, ...numbered.map(({ name }) => join(parent, name))]) {
+    // Without a record, it is the store of a node with a seat number, or a restored one.
+    const [names, record] = [await readdir(directory), await read(directory)];
+    if (record ? record.cluster === cluster && record.hasCluster : names.some((name) => NATIVE_STORE.test(name))) {
+      console.warn(`paxoskv: ${directory} has the data of a native node, so this instance only joins its cluster`);
+      return true;
+    }
+  }
+  return false;
+}
+
+/** Also makes the names of the new directories durable. */
+async function makeDirectory(/** @type {string} */ path) {
+  const first = await mkdir(path, { recursive: true, mode: DIRECTORY_MODE });
+  for (let made = path; first && made.length >= first.length; made = dirname(made)) await syncNames(dirname(made));
+}
+
+/** Windows cannot sync a directory. */
+async function syncNames(/** @type {string} */ directory) {
+  if (process.platform === "win32") return;
+  const handle = await open(directory, "r");
+  await handle.sync().finally(() => handle.close());
+}

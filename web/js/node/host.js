@@ -1,0 +1,236 @@
+// An instance's network and disk, for `src/instance.rs`. It takes the place of a spare in `member/tab.js`: the node for
+// calls has no seat, and this runs the node with the store beside it.
+
+import { clock } from "../common/clock.js";
+import { decode } from "../common/decode.js";
+import { PaxosError, ignore, messageOf } from "../common/errors.js";
+import { settle, toError } from "../member/calls.js";
+import { Node } from "../member/node.js";
+import { volatile } from "../storage/stores.js";
+import { bindGiven, bindListed } from "./binding.js";
+import { checksum } from "./checksum.js";
+import { Directory, defaultParent, firstRecord } from "./directory.js";
+import { Instance } from "./glue.js";
+import { lookup } from "./lookup.js";
+import { Server } from "./server.js";
+
+/** @import { Tab } from "../member/tab.js" */
+/** @typedef {{ peers: string[], listen?: string, data?: string, memory?: boolean, clusterSize: number }} Options */
+
+/** The default of the core's `max_frame`, and what encryption may add to a frame, in bytes. */
+const [FRAME, OVERHEAD] = [4 << 20, 64 << 10];
+
+/** How often the node is checked for being a copy, in milliseconds. It may stay up for long to notify the seats. */
+const COPY_INTERVAL = 1000;
+
+/** @param {Node} node */
+const coreOf = (node) => /** @type {import("./glue.js").Node} */ (/** @type {unknown} */ (node.core));
+
+export class Host {
+  /** @type {Node[]} The node with the store, while it runs. */
+  nodes = [];
+  /** @type {number | undefined} */
+  seat;
+  isReady = false;
+  /** @type {string | undefined} */
+  waitsFor;
+
+  #plan;
+  #options;
+  #instance;
+  #server;
+  /** @type {Tab | undefined} */
+  #tab;
+  /** @type {Directory | undefined} */
+  #directory;
+  /** @type {Uint8Array | undefined} The record that `prepare` has found, until the core takes it. */
+  #record;
+  /** @type {import("../types/hooks.js").StorageHook | undefined} */
+  #memory;
+  /** Whether `/readyz` needs only a quorum. */
+  #hasJoined = false;
+  /** @type {unknown} Why the node with the store has ended last, or could not start. */
+  #failure;
+
+  /**
+   * @param {any} plan
+   * @param {Options} options
+   */
+  constructor(plan, options) {
+    this.#plan = plan;
+    this.#options = options;
+    try {
+      this.#instance = new Instance(options.peers, options.clusterSize, plan.setup, clock);
+    } catch (thrown) {
+      throw toError(thrown);
+    }
+    const routes = {
+      upgrade: (/** @type {string} */ path) => this.#upgrade(path),
+      get: (/** @type {string} */ path) => this.#probe(path),
+      moved: () => this.nodes.forEach((node) => coreOf(node).advertise(this.#server.announced)),
+    };
+    const { maxKey = 0, maxValue = 0 } = plan.setup;
+    this.#server = new Server(routes, Math.max(FRAME, maxKey + maxValue) + OVERHEAD);
+  }
+
+  get address() {
+    return this.#server.address || undefined;
+  }
+
+  /** The node that knows the cluster best, if it is not the one for calls. */
+  get first() {
+    return this.seat ? this.nodes[0] : undefined;
+  }
+
+  /** Gets an address and a directory if it can, so that `join` reports their errors. */
+  async prepare() {
+    const { listen, data, memory } = this.#options;
+    const { name, setup } = this.#plan;
+    if (listen !== undefined) await bindGiven(this.#server, listen, Boolean(setup.secret));
+    else if (!(await bindListed(this.#server, decode(this.#instance.peers()), Boolean(setup.secret)))) return;
+    const parent = data ?? defaultParent(name);
+    const failed = (/** @type {unknown} */ cause) =>
+      Promise.reject(new PaxosError("Storage", `cannot use ${parent}: ${messageOf(cause)}`, cause));
+    const found = memory ? { record: firstRecord(name, false) } : await Directory.choose(parent, name).catch(failed);
+    if ("directory" in found) this.#directory = found.directory;
+    this.#record = found.record;
+  }
+
+  /** @param {Tab} tab */
+  attach(tab) {
+    this.#tab = tab;
+    return this;
+  }
+
+  /** Runs the instance until its tab has left, and its seat is handed over. */
+  async hold() {
+    const tab = /** @type {Tab} */ (this.#tab);
+    const watch = setInterval(() => this.#markIfCopied(), COPY_INTERVAL);
+    try {
+      const entropy = crypto.getRandomValues(new Uint8Array(32));
+      await settle(() => this.#instance.run(this, coreOf(tab.node).handle(), entropy));
+    } catch (error) {
+      tab.leave(this.#failure ?? error);
+    } finally {
+      clearInterval(watch);
+      await this.close();
+    }
+    // Unless a call is waiting, the application would not learn that its instance has failed.
+    if (!tab.hasQuit) this.warn(`this instance has stopped: ${messageOf(tab.leaving.reason)}`);
+  }
+
+  /** Frees the directory before the port, or the instance that takes the port would make a new directory. */
+  async close() {
+    await this.#directory?.close();
+    if (this.address) await this.#server.close();
+    this.#server.address = "";
+    this.#directory = undefined;
+  }
+
+  /** @param {string} path */
+  #upgrade(path) {
+    const node = this.nodes.find(({ hasEnded }) => !hasEnded);
+    const taker = path === "/peers/ws" && this.#tab ? this.#instance : path === "/ws" && node && coreOf(node);
+    return taker ? (/** @type {object} */ socket) => taker.accept(socket) : undefined;
+  }
+
+  /** @type {(path: string) => [number, string] | undefined} */
+  #probe(path) {
+    if (path === "/healthz") return [200, "ok"];
+    if (path !== "/readyz") return undefined;
+    const { quorum = false, seats = [], clusterSize = 0 } = this.#tab?.status ?? {};
+    const isUp = (/** @type {{ state: string }} */ { state }) => ["self", "connected"].includes(state);
+    const status = `[quorum:${quorum ? "yes" : "no"}] ${seats.filter(isUp).length} of ${clusterSize} seats`;
+    if (this.#tab?.leaving.aborted) return [503, `${status}: this instance is leaving`];
+    return this.#hasJoined && quorum ? [200, status] : [503, `${status}: not ready`];
+  }
+
+  async #markIfCopied() {
+    if (!this.nodes.some((node) => coreOf(node).isCopied())) return;
+    await this.#directory?.markCopied().catch((error) => this.warn(`do not restart this copy: ${messageOf(error)}`));
+  }
+
+  // The core calls the following methods.
+
+  async open() {
+    if (!this.#record) await this.prepare().catch((error) => Promise.reject((this.#failure = error)));
+    return this.#record;
+  }
+
+  /** @param {Uint8Array} record */
+  async save(record) {
+    await this.#directory?.save(record);
+  }
+
+  async discardStore() {
+    this.#memory = undefined;
+    await this.#directory?.discardStore();
+  }
+
+  /** @type {(seat: number, size: number | undefined) => Promise<void>} */
+  async start(seat, size) {
+    const tab = /** @type {Tab} */ (this.#tab);
+    const store = this.#directory ? undefined : (this.#memory ??= inMemory());
+    const wasm = { ...this.#plan.wasm, checksum };
+    const plan = { ...this.#plan, wasm, size, isSpare: size === undefined, data: this.#directory?.store, store };
+    this.#failure = undefined;
+    try {
+      const node = await Node.start({ plan, changed: () => tab.changed() }, seat, []);
+      await tab.changes.until(() => node.status || node.hasEnded);
+      if (!node.status) throw await node.ended;
+      coreOf(node).advertise(this.#server.announced);
+      this.nodes = [node];
+    } catch (error) {
+      throw (this.#failure = error);
+    }
+  }
+
+  running() {
+    return coreOf(/** @type {Node} */ (this.nodes[0])).handle();
+  }
+
+  async stop() {
+    const node = /** @type {Node} */ (this.nodes[0]);
+    const reason = await node.leave();
+    if (reason.code === "Storage") this.#failure = reason;
+    await node.storeClosed?.catch(ignore);
+    await this.#markIfCopied();
+    this.nodes = [];
+    this.#tab?.changed();
+  }
+
+  lookup = lookup;
+
+  /** @type {(seat: number | undefined, isReady: boolean, hasJoined: boolean, waitsFor?: string) => void} */
+  show(seat, isReady, hasJoined, waitsFor) {
+    Object.assign(this, { seat, isReady, waitsFor });
+    this.#hasJoined = hasJoined;
+    // This runs on the WebAssembly's stack.
+    queueMicrotask(() => this.#tab?.changed());
+  }
+
+  /** @param {string} text */
+  warn(text) {
+    console.warn(`paxoskv: ${text}`);
+  }
+}
+
+/**
+ * A store that outlasts its node, which restarts when it gets a seat.
+ *
+ * @returns {import("../types/hooks.js").StorageHook}
+ */
+function inMemory() {
+  /** @type {Uint8Array[]} */
+  let log = [];
+  let opening = 0;
+  return (context) => ({
+    open: () => ++opening,
+    read: () => log,
+    async write(entries, replace) {
+      if (replace) log = [];
+      for (const entry of entries) log.push(entry);
+      await (await volatile(context)).write(entries, replace);
+    },
+  });
+}

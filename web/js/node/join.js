@@ -1,0 +1,102 @@
+// `join` for the instances of an application in Node, Deno or Bun.
+
+import { clock } from "../common/clock.js";
+import { PaxosError, invalid } from "../common/errors.js";
+import { read, text } from "../common/options.js";
+import { unlessAborted } from "../common/waiting.js";
+import { Cluster, tabOf } from "../member/cluster.js";
+import { load, loadOnce } from "../member/load.js";
+import { SIZE, makePlan } from "../member/plan.js";
+import { start } from "../member/start.js";
+import * as wasm from "./glue.js";
+import { Host } from "./host.js";
+
+const OPTIONS =
+  "peers secret data memory listen clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
+  "maxValue quota throwOnLeave timeout signal";
+
+/** In bytes. Rewriting a larger store could block the event loop for longer than its locks survive. */
+const MAX_DEFAULT_QUOTA = 64 << 20;
+
+/** @param {unknown} value */
+const isText = (value) => typeof value === "string";
+
+const KINDS = {
+  peers: {
+    expected: "an array of addresses such as app1:7401, or one DNS name and port",
+    read: (/** @type {unknown} */ peers) => ([peers].flat().every(isText) ? [peers].flat() : undefined),
+  },
+  listen: {
+    expected: "host:port, such as 0.0.0.0:7401",
+    read: (/** @type {unknown} */ address) => (isText(address) ? address : undefined),
+  },
+};
+
+const loadWasm = loadOnce(() => load(wasm, () => new URL("paxoskv_bg.wasm", import.meta.url), "node"));
+
+class Instance extends Cluster {
+  get #host() {
+    return /** @type {Host} */ (/** @type {unknown} */ (tabOf(this).spare));
+  }
+
+  get address() {
+    return this.#host.address;
+  }
+
+  /** @param {import("../types/cluster.js").CallOptions} [options] */
+  async ready(options) {
+    const { timeout, signal } = read("ready", options, "timeout signal");
+    const [tab, host] = [tabOf(this), this.#host];
+    const late = () => new PaxosError("Timeout", `timed out waiting for ${host.waitsFor ?? "the cluster"}`);
+    const wait = (/** @type {AbortSignal} */ over) => tab.changes.until(() => host.isReady, tab.leaving, signal, over);
+    tab.leaving.throwIfAborted();
+    await clock.within(timeout, late, wait);
+  }
+}
+
+/** @type {(name: string, given: import("../node.js").InstanceOptions) => Promise<object>} */
+export async function join(name, given) {
+  text(name, "name");
+  const options = readOptions(given);
+  const late = () => new PaxosError("Timeout", "timed out while joining: increase options.timeout");
+  return clock.within(options.timeout, late, async (/** @type {AbortSignal} */ timeout) => {
+    const signals = [options.signal, timeout];
+    await unlessAborted(loadWasm(), ...signals);
+    const plan = planFor(name, options);
+    const host = new Host(plan, options);
+    try {
+      await host.prepare();
+      signals.forEach((signal) => signal?.throwIfAborted());
+      const makeSpare = (/** @type {import("../member/tab.js").Tab} */ tab) => host.attach(tab);
+      return new Instance(await start({ ...plan, isSpare: true, makeSpare }, signals));
+    } catch (error) {
+      await host.close();
+      throw error;
+    }
+  });
+}
+
+/** @param {any} given */
+function readOptions(given) {
+  const options = { clusterSize: SIZE, ...read("join", given, OPTIONS, KINDS) };
+  if (!options.peers) throw invalid(`options.peers: expected ${KINDS.peers.expected}`);
+  if (options.memory && options.data !== undefined) throw invalid("options.data: cannot be used with `memory`");
+  if (options.data === "") throw invalid("options.data: expected a directory");
+  const endless = ["autoReplace", "sessionGrace", "suspendAfter", "peerTimeout", "heartbeat"];
+  const refused = endless.find((option) => given[option] === Infinity);
+  if (refused) throw invalid(`options.${refused}: expected at most a day, in milliseconds`);
+  return options;
+}
+
+/**
+ * The plan of the node for calls. The host adds a seat and a store for the other node.
+ *
+ * @type {(name: string, options: any) => any}
+ */
+function planFor(name, options) {
+  const { secret, autoReplace, sessionGrace, peerTimeout, heartbeat, maxKey, maxValue, quota, throwOnLeave } = options;
+  const suspendAfter = options.suspendAfter ?? (sessionGrace && sessionGrace * 0.75);
+  const settings = { secret, autoReplace, sessionGrace, suspendAfter, peerTimeout, heartbeat, maxKey, maxValue, quota };
+  const plan = makePlan(wasm, name, { ...settings, throwOnLeave, transport: [], seat: [] });
+  return { ...plan, dials: true, maxDefaultQuota: MAX_DEFAULT_QUOTA };
+}
