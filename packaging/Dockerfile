@@ -4,20 +4,12 @@
 #
 #     (umask 077; head -c 32 /dev/urandom | base64 > secret)
 #     docker network create paxoskv
-#     start() {
-#         for seat in 1 2 3; do
-#             docker run --detach --name node-$seat --network paxoskv --user "$(id -u)" \
-#                 --volume "$PWD/secret:/secret:ro" --volume paxoskv-$seat:/data \
-#                 --env PAXOSKV_JOIN=node-1:7401,node-2:7401,node-3:7401 paxoskv node $seat "$@"
-#         done
-#     }
-#     start
+#     for n in 1 2 3; do
+#         docker run --detach --name node-$n --network paxoskv --user "$(id -u)" \
+#             --volume "$PWD/secret:/secret:ro" --volume paxoskv-$n:/data \
+#             paxoskv node --peers node-1:7401,node-2:7401,node-3:7401
+#     done
 #     docker exec node-1 paxoskv status
-#
-# Once that shows a quorum, replace the containers, so that nodes which lose their volumes cannot form a new cluster:
-#
-#     docker stop node-1 node-2 node-3 | xargs docker rm
-#     start --no-bootstrap
 #
 # The nodes run as the user who created the secret, because no other user can read it.
 FROM rust:slim-trixie AS build

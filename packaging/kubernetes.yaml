@@ -1,12 +1,10 @@
-# Three seats for Kubernetes 1.31 or later. See docs/operations/deploy.md, which includes the first start.
+# Three seats for Kubernetes 1.31 or later. See docs/operations/deploy.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: paxoskv
-data:
-  PAXOSKV_JOIN: paxoskv-1.paxoskv-peers:7401,paxoskv-2.paxoskv-peers:7401,paxoskv-3.paxoskv-peers:7401
-  # Pods that have lost their volumes must not form a new, empty cluster.
-  PAXOSKV_NO_BOOTSTRAP: "true"
+# Further options, such as PAXOSKV_QUOTA.
+data: {}
 ---
 apiVersion: v1
 kind: Service
@@ -50,7 +48,6 @@ metadata:
 spec:
   serviceName: paxoskv-peers
   replicas: 3
-  # A pod's ordinal is its seat.
   ordinals:
     start: 1
   # The first pod cannot become ready alone.
@@ -88,22 +85,15 @@ spec:
           image: registry.example/paxoskv:latest
           args:
             - node
-            - $(SEAT)
+            # Further pods are spares.
+            - --peers=paxoskv-1.paxoskv-peers:7401,paxoskv-2.paxoskv-peers:7401,paxoskv-3.paxoskv-peers:7401
             - --listen=0.0.0.0:7401
             - --data=/data/store
             - --allow-host=paxoskv,paxoskv.$(NAMESPACE),paxoskv.$(NAMESPACE).svc,paxoskv.$(NAMESPACE).svc.cluster.local
           envFrom:
             - configMapRef:
                 name: paxoskv
-            # This one exists only for the first start, and overrides PAXOSKV_NO_BOOTSTRAP.
-            - configMapRef:
-                name: paxoskv-bootstrap
-                optional: true
           env:
-            - name: SEAT
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
             - name: NAMESPACE
               valueFrom:
                 fieldRef:

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::process::Command;
-use std::time::Duration;
 
 use paxoskv_harness::processes::{Printed, Process, Signal, until};
 use serde_json::{Value as Json, json};
@@ -52,18 +51,15 @@ impl Pods {
         Self { running: BTreeMap::new(), lan, objects, container }
     }
 
-    fn environment(&self, pod: u8) -> BTreeMap<String, String> {
+    fn environment(&self) -> BTreeMap<String, String> {
         let mut all = BTreeMap::new();
         for source in items(&self.container["envFrom"]).iter().map(|source| &source["configMapRef"]) {
             let is_it = |map: &&Json| map["kind"] == "ConfigMap" && map["metadata"]["name"] == source["name"];
-            match self.objects.iter().find(is_it).and_then(|map| map["data"].as_object()) {
-                Some(data) => all.extend(data.iter().map(|(name, value)| (name.clone(), text(value)))),
-                None => assert_eq!(source["optional"], true),
-            }
+            let data = self.objects.iter().find(is_it).unwrap()["data"].as_object().unwrap();
+            all.extend(data.iter().map(|(name, value)| (name.clone(), text(value))));
         }
         for variable in items(&self.container["env"]) {
             let value = match variable["valueFrom"]["fieldRef"]["fieldPath"].as_str() {
-                Some("metadata.labels['apps.kubernetes.io/pod-index']") => pod.to_string(),
                 Some("metadata.namespace") => "shop".into(),
                 _ => text(&variable["value"]),
             };
@@ -74,7 +70,7 @@ impl Pods {
 
     /// Runs `paxoskv` in a pod, with its variables expanded and its volumes mapped to temporary directories.
     fn spawn(&self, pod: u8, arguments: impl Iterator<Item = String>) -> Process {
-        let environment = self.environment(pod);
+        let environment = self.environment();
         let resolve = |mut word: String| {
             for (name, value) in &environment {
                 word = word.replace(&format!("$({name})"), value);
@@ -121,21 +117,22 @@ impl Pods {
     #[track_caller]
     fn wait_until_ready(&self, pods: u8) {
         for pod in 1..=pods {
-            self.running[&pod].seats(true, pods.into());
             until("readiness", || self.passes(pod, "readinessProbe").then_some(()));
         }
+    }
+
+    #[track_caller]
+    fn wait_for_seats(&self, seats: u8) {
+        let wanted = format!("{seats} of {seats} seats");
+        until(&wanted, || self.exec(1, "status").text().contains(&wanted).then_some(()));
     }
 }
 
 #[test]
 fn the_pods_bootstrap_once_restart_and_grow() {
     let mut pods = Pods::new();
-    let data = json!({ "PAXOSKV_NO_BOOTSTRAP": "false" });
-    pods.objects
-        .push(json!({ "kind": "ConfigMap", "metadata": { "name": "paxoskv-bootstrap" }, "data": data }));
     (1..=3).for_each(|pod| pods.start(pod));
     pods.wait_until_ready(3);
-    pods.objects.pop();
     pods.exec(1, "put kept 1");
     assert_eq!(pods.lan.http_status(1, "7401/v1/status", &["-H", "Host: paxoskv.shop.svc:7401"]), "401");
 
@@ -146,16 +143,14 @@ fn the_pods_bootstrap_once_restart_and_grow() {
     }
 
     (4..=5).for_each(|pod| pods.start(pod));
-    pods.exec(1, "resize 5 --timeout 1m");
     pods.wait_until_ready(5);
+    pods.exec(1, "resize 5 --timeout 1m");
+    pods.wait_for_seats(5);
 
     pods.stop(2);
     pods.wipe(2);
     pods.start(2);
-    assert!(pods.running[&2].end().ended_by_error().contains("paxoskv replace 2"));
-    pods.exec(1, "replace 2");
-    pods.start(2);
-    pods.wait_until_ready(5);
+    pods.wait_for_seats(5);
     assert_eq!(pods.exec(2, "get kept").line(), "1");
 
     (1..=5).for_each(|pod| pods.stop(pod));
@@ -163,8 +158,28 @@ fn the_pods_bootstrap_once_restart_and_grow() {
         pods.wipe(pod);
         pods.start(pod);
     }
-    // A bootstrap would start within a second.
-    pods.running[&1].stays(Duration::from_secs(3));
+    pods.running[&1].logs("waiting for paxoskv-3");
     let probes = ["startupProbe", "livenessProbe", "readinessProbe"];
     assert_eq!(probes.map(|probe| pods.passes(1, probe)), [true, true, false]);
+}
+
+/// Earlier manifests gave each pod a seat number, and the same volume.
+#[test]
+fn the_pods_replace_those_with_fixed_seats_one_by_one() {
+    let mut pods = Pods::new();
+    for pod in 1..=3 {
+        let line = format!(
+            "node {pod} --listen=0.0.0.0:7401 --data=/data/store --join=paxoskv-1.paxoskv-peers:7401"
+        );
+        pods.running.insert(pod, pods.spawn(pod, line.split(' ').map(str::to_owned)));
+    }
+    pods.running.values().for_each(|node| node.seats(true, 3));
+    pods.exec(1, "put kept 1");
+    for pod in (1..=3).rev() {
+        pods.stop(pod);
+        pods.start(pod);
+        pods.wait_until_ready(3);
+        assert_eq!(pods.exec(pod, "get kept").line(), "1");
+    }
+    assert!(pods.exec(1, "status").text().contains("epoch 0"), "the stores have kept their seats");
 }
