@@ -23,7 +23,8 @@ use crate::systems::Name;
 Without a command, this measures all --parts, saves their results in target/bench, and generates \
 docs/benchmarks.md. That takes about half an hour. `soak`, `names` and `revisions` check for leaks. Missing systems \
 are installed with apt-get.\n\n\
-`cargo xtask bench browser` measures tabs of real headless browsers."
+`cargo xtask bench browser` measures tabs of real headless browsers, and `cargo xtask bench instances` \
+compares `paxoskv/node` with redlock."
 )]
 pub(crate) struct Cli {
     #[command(subcommand)]

@@ -3,7 +3,7 @@
 use crate::package;
 use crate::run::{all_errors, cargo, cargo_command, command, run, target};
 use crate::tools::needs::Need::{Root, Tools};
-use crate::tools::{BROWSERS, IP, NFT, NODE, OPENSSL, PROTOC, needs, setup};
+use crate::tools::{BROWSERS, IP, NFT, NODE, NPM, OPENSSL, PROTOC, REDIS, needs, setup};
 
 /// Measures: `browser` tabs of real headless browsers, and whatever else `args` say, which `--help` explains.
 ///
@@ -13,6 +13,9 @@ use crate::tools::{BROWSERS, IP, NFT, NODE, OPENSSL, PROTOC, needs, setup};
 pub fn bench(args: &[String]) -> Result<(), String> {
     if args.first().is_some_and(|what| what == "browser") {
         return browser();
+    }
+    if args.first().is_some_and(|what| what == "instances") {
+        return instances();
     }
     if args.iter().any(|what| what == "devices") {
         return devices(args);
@@ -31,6 +34,13 @@ fn devices(args: &[String]) -> Result<(), String> {
     package::build()?;
     cargo(&["build", "--locked", "--workspace", "--profile=test", "--bin=paxoskv", "--bin=paxoskv-bench"])?;
     run(command(target().join("debug/paxoskv-bench")).args(args))
+}
+
+/// `paxoskv/node` beside redlock.
+fn instances() -> Result<(), String> {
+    setup::tools(&[NODE, NPM, REDIS])?;
+    package::build()?;
+    run(command(NODE.need()?).arg("bench/js/instances.mjs"))
 }
 
 /// What tabs of real browsers do in a second.
