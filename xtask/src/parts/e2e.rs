@@ -62,6 +62,8 @@ pub(super) enum Network {
     Paths,
     /// With an earlier release, nginx and the npm package.
     Nemesis,
+    /// The tutorial about jobs, with the npm package. They mostly wait.
+    Jobs,
     Partitions,
 }
 
@@ -70,6 +72,7 @@ impl Network {
         match test.split("::").next() {
             Some("paths" | "foreign_relay") => Self::Paths,
             Some("nemesis" | "counters") => Self::Nemesis,
+            _ if test.starts_with("deployment::job::") => Self::Jobs,
             _ => Self::Partitions,
         }
     }
@@ -82,6 +85,7 @@ impl Network {
                 run_tests(tests.arg("--test-threads=5"))
             }
             Self::Nemesis => run_tests(tests.arg("--test-threads=1")),
+            Self::Jobs => run_tests(tests.arg("--test-threads=3")),
             Self::Partitions => run_tests(&mut tests),
         }
     }

@@ -139,6 +139,11 @@ fn processes() -> Vec<Part> {
             .needs(&[SCRIPTS])
             .after(&["build/previous", "build/package"])
             .reads(&["web"]),
+        network("network/jobs", || Network::Jobs.run())
+            .needs(&[SCRIPTS])
+            .after(&["build/package"])
+            .reads(&["web"])
+            .queue(Queue::Waiting),
     ]
 }
 

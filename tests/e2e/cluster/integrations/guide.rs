@@ -28,6 +28,7 @@ pages! {
     index: "README",
     start_browser: "start/browser",
     start_cli: "start/cli",
+    start_job: "start/job",
     start_rust: "start/rust",
     recipes_coordination: "recipes/coordination",
     recipes_tabs: "recipes/tabs",

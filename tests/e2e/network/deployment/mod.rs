@@ -1,5 +1,6 @@
 //! The files in `packaging`, and machines without DNS.
 
+mod job;
 mod kubernetes;
 mod systemd;
 

@@ -13,8 +13,9 @@ const WITH_CARGO: [&str; 6] =
     ["../README", "reference/hooks", "start/browser", "start/cli", "start/rust", "start/workers"];
 
 /// Tested files that contain the Rust blocks of all pages. The README's are doc tests, included by `node/src/lib.rs`.
-const RUST_SOURCES: [&str; 4] = [
+const RUST_SOURCES: [&str; 5] = [
     "../README.md",
+    "../node/examples/job.rs",
     "../node/examples/service.rs",
     "../node/tests/embedding/recipes.rs",
     "../web/examples/rust-tabs/src/lib.rs",
@@ -70,7 +71,8 @@ pub(super) fn read(page: &str) -> Page {
             _ => panic!("{page}.md:{line}: commands are in a block of `console`, and a file says its name"),
         }
     }
-    let starts = |step: &Step| step.command.starts_with("for seat in 1 2");
+    let starts =
+        |step: &Step| ["for seat in 1 2", "for n in 1 2"].iter().any(|start| step.command.starts_with(start));
     if !read.steps.is_empty() && !read.steps.iter().any(starts) {
         let step = |command: &str, prints: &[&str]| {
             let prints = prints.iter().map(ToString::to_string).collect();
@@ -142,6 +144,7 @@ fn is_checked(lines: &[String]) -> bool {
         "bundlers/next/app",
         "bundlers/room",
         "bundlers/vitest",
+        "cron",
         "members/hooks",
         "workers/third-vote",
         "workers/three-objects",
