@@ -7,7 +7,10 @@ use crate::codec::{decode, encode};
 use crate::random::Random;
 use crate::replica::registers::{Registers, Writes};
 use crate::replica::runtime::PAGE_BYTES;
-use crate::types::{Bucket, Entry, Generation, Key, KeyId, Lease, Opening, RequestId, Seat, Value};
+use crate::types::{
+    Bucket, Entry, Generation, Incarnation, Key, KeyId, Lease, NodeId, Opening, RequestId, Seat, SessionId,
+    Value,
+};
 
 #[test]
 fn a_page_counts_as_seen_once_all_its_registers_are_known() {
@@ -203,6 +206,25 @@ impl World {
             }
         }
     }
+}
+
+#[test]
+fn the_expired_row_of_an_ended_session_is_not_fetched_again() {
+    let mut world = World::new();
+    let incarnation = Incarnation { node: NodeId([1; 16]), boot: SessionId::TTL_BOOT };
+    let session = SessionId { incarnation, n: 1 };
+    let (row, cx) = (session.state_key(), &mut world.cx);
+    for registers in [&mut world.seat, &mut world.other.2] {
+        let end = registers.table.records.open(&session.lease().end());
+        registers.learner(cx).learn(end, Generation(0), Entry::of_end());
+    }
+    let slot = world.seat.table.records.open(&row);
+    world.seat.learner(cx).handle_stale(slot, Generation(0), Generation(1));
+    world.write();
+    world.exchange();
+    world.exchange();
+    assert!(world.other.0.has_caught_up(STORE, world.seat.table.journal.last_change()));
+    assert!(world.other.2.records().find(&row).is_none());
 }
 
 #[test]

@@ -412,11 +412,17 @@ impl Records {
     }
 
     /// Whether this store has learned at least this revision of a register's entry, or that its generation is over.
+    ///
+    /// The vacant row of an obsolete key counts as known, or seats would fetch it from each other whenever it expires.
     pub(crate) fn knows(&self, register: &Register, revision: u64) -> bool {
-        self.by_id(&register.id).is_some_and(|record| {
-            record.held.knows(register.generation, revision)
-                || self.generation_of(record) > register.generation
-        }) || self.covering_roster(&register.id).is_some()
+        let is_known = match self.by_id(&register.id) {
+            Some(record) => {
+                record.held.knows(register.generation, revision)
+                    || self.generation_of(record) > register.generation
+            }
+            None => revision == u64::MAX && self.is_obsolete(&register.id),
+        };
+        is_known || self.covering_roster(&register.id).is_some()
     }
 
     /// Whether a key has an accepted or learned entry.
