@@ -254,6 +254,25 @@ fn a_restart_replaces_stale_links_before_they_time_out() {
     assert!(world.status(COPY).quorum && !world.are_linked(3, 1) && !world.are_linked(3, 2));
 }
 
+/// The first seat may fail before it has told the clients, whose links to the previous run still look alive.
+#[test]
+fn a_restart_is_announced_to_each_seat_that_kept_it_waiting() {
+    let mut world = with_snapshot(World::default());
+    world.nodes.remove(&3);
+    world.addresses.insert(COPY, vec!["restarted".into()]);
+    world.arrives = Some(|from, _, message| from == COPY || !matches!(message, Message::Addresses { .. }));
+    world.log = Some(Vec::new());
+    world.link(COPY, 1);
+    world.link(COPY, 2);
+    world.pass(2);
+    let log = world.log.take().unwrap();
+    for seat in [1, 2] {
+        let passes_on =
+            |(from, message): &(u8, Message)| *from == seat && matches!(message, Message::Addresses { .. });
+        assert!(log.iter().any(passes_on), "seat {seat}");
+    }
+}
+
 #[test]
 fn a_process_with_a_hung_disk_is_taken_over() {
     let mut world = with_snapshot(World::default());

@@ -31,6 +31,8 @@ pub struct World {
     pub make: Option<fn(Setup, Loaded) -> Replica>,
     /// The quotas with which nodes start.
     pub quotas: BTreeMap<u8, u64>,
+    /// The addresses that nodes announce.
+    pub addresses: BTreeMap<u8, Vec<String>>,
     pub nodes: BTreeMap<u8, Replica>,
     /// Nodes that join a cluster which is there, and may wait for their seats.
     spares: BTreeSet<u8>,
@@ -166,8 +168,11 @@ impl World {
         self.links_so_far += 1;
         let link = LinkId(self.links_so_far);
         self.links.insert(link, (one, other));
-        let up = |dialed| Input::LinkUp { link, dialed, attested: false, addresses: Vec::new() };
-        self.run([(one, up(true)), (other, up(false))]);
+        let up = |name, dialed| {
+            let addresses = self.addresses.get(&name).cloned().unwrap_or_default();
+            (name, Input::LinkUp { link, dialed, attested: false, addresses })
+        };
+        self.run([up(one, true), up(other, false)]);
     }
 
     fn link_of(&self, one: u8, other: u8) -> Option<LinkId> {

@@ -181,10 +181,10 @@ impl Peers {
     }
 
     fn accept_report(&mut self, cx: &mut Context, membership: &mut Membership, link: LinkId, report: Report) {
-        if self.awaits_acceptance(cx, link) {
-            // If the peer has kept this node waiting, it has ignored the addresses, which nothing else repeats.
+        if self.may_be_waiting_at(cx, link) {
+            // Such a peer has ignored the addresses, and a seat that accepted them earlier may fail to pass them on.
             self.send_addresses(cx, membership, link);
-            self.changed = true;
+            self.changed |= self.accepted_by.is_empty();
         }
         let Some(from) = self.links.get_mut(&link) else { return };
         let is_first = from.report.replace(report).is_none();

@@ -43,10 +43,14 @@ impl Peers {
             && self.up_since(link).is_some_and(|since| cx.now < since.saturating_add(limit))
     }
 
-    /// Whether a seat may be keeping this restarted node waiting.
+    /// Whether no seat has accepted this restarted node, and this one may be keeping it waiting.
     pub(super) fn awaits_acceptance(&self, cx: &Context, link: LinkId) -> bool {
+        self.accepted_by.is_empty() && self.may_be_waiting_at(cx, link)
+    }
+
+    /// Whether a seat may be keeping this restarted node waiting.
+    pub(super) fn may_be_waiting_at(&self, cx: &Context, link: LinkId) -> bool {
         cx.me.opening > Opening(1)
-            && self.accepted_by.is_empty()
             && self.links.get(&link).is_some_and(|link| link.hello.is_some() && link.report.is_none())
             && self.vets(cx, link)
     }
