@@ -59,3 +59,64 @@ pub(super) fn check(folder: &Path) -> Result<(), StorageError> {
         path.display()
     )))
 }
+
+#[cfg(test)]
+mod tests {
+    use paxoskv_core::memory::{MemoryStorage, Network};
+    use paxoskv_core::storage::{Batch, Storage};
+    use paxoskv_core::transport::Event;
+    use paxoskv_core::wire::{Message, read_frame};
+    use tokio::time::sleep;
+
+    use super::*;
+    use crate::TokioTimer;
+    use crate::native::running::{entropy, monitor_seat};
+
+    const MINUTE: Duration = Duration::from_secs(60);
+
+    fn start(network: &Network, name: &str, seat: u8, store: &MemoryStorage) -> Cluster {
+        let builder = Cluster::builder("test").cluster_size(2).seat(seat).storage(store.clone());
+        let builder =
+            builder.transport(network.endpoint(name)).timer(TokioTimer::new()).entropy(entropy().unwrap());
+        let (node, driver) = builder.dial(["other".to_owned()]).build().unwrap();
+        tokio::spawn(driver);
+        node
+    }
+
+    fn delay_conflicts(_: &str, _: &str, event: &mut Event) -> Duration {
+        let Event::Frame { bytes, .. } = event else { return Duration::ZERO };
+        let is_conflict =
+            read_frame(bytes).unwrap().iter().any(|sent| matches!(sent, Message::Copied { .. }));
+        if is_conflict { 60 * MINUTE } else { Duration::ZERO }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_that_cannot_notify_the_seats_is_marked_while_it_runs() {
+        let (network, deliveries) = Network::with_timer(TokioTimer::new());
+        tokio::spawn(deliveries);
+        network.intercept(delay_conflicts);
+        let (mut store, mut snapshot) = (MemoryStorage::new(), MemoryStorage::new());
+        let other = start(&network, "other", 1, &MemoryStorage::new());
+        let first_run = start(&network, "first run", 2, &store);
+        other.put("first", &1).await.unwrap();
+        first_run.leave().await;
+        let loaded = store.open().await.unwrap();
+        while snapshot.open().await.unwrap().opening <= loaded.opening {}
+        let opening = loaded.opening.next();
+        snapshot.apply(Batch { opening, puts: loaded.records, removes: Vec::new() }).await.unwrap();
+
+        let folder = tempfile::tempdir().unwrap();
+        let original = start(&network, "original", 2, &store);
+        let _monitors = monitor_seat(&original, &Default::default(), Default::default(), Some(folder.path()));
+        other.put("by the original", &1).await.unwrap();
+        network.cut("original", "other");
+        let _copy = start(&network, "copy", 2, &snapshot);
+        other.put("by the copy", &1).await.unwrap();
+        assert_eq!(check(folder.path()), Ok(()));
+
+        network.heal();
+        sleep(MINUTE).await;
+        assert_eq!(original.refused().now_or_never(), None);
+        assert!(check(folder.path()).is_err());
+    }
+}

@@ -366,7 +366,7 @@ fn spawn_until_freed(
 }
 
 /// Starts the tasks that watch over a seat. Dropping the result aborts them.
-fn monitor_seat(
+pub(super) fn monitor_seat(
     cluster: &Cluster,
     tls: &Tls,
     is_full: Arc<AtomicBool>,
