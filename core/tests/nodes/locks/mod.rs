@@ -51,6 +51,20 @@ fn a_holder_keeps_its_lock_through_rolling_restarts() {
     }
 }
 
+/// At some phases the quorum returns after the last regular heartbeat that could still be in time.
+#[test]
+fn a_holder_keeps_its_lock_through_a_brief_loss_of_the_quorum() {
+    for phase in phases() {
+        let mut site = Site::new();
+        site.stop(3, Stop::Kill);
+        let contest = site.contest("lock", OBSERVER, OTHER_OBSERVER);
+        site.pass(phase);
+        site.restart(2, Stop::Kill, 280);
+        site.pass(2_000);
+        assert!(contest.is_unchanged(), "phase {phase}");
+    }
+}
+
 #[test]
 fn a_holder_keeps_its_lock_while_a_seat_is_frozen() {
     for (phase, holder) in phases().zip([OBSERVER, 1].into_iter().cycle()) {
@@ -200,7 +214,7 @@ fn each_rule_is_needed() {
     let cases: [(Rule, fn()); 7] = [
         (Rule::RedialAnnounced, a_holder_keeps_its_lock_through_rolling_restarts),
         (Rule::CloseRestarted, a_holder_keeps_its_lock_through_rolling_restarts),
-        (Rule::HeartbeatsFollowLinks, a_holder_keeps_its_lock_through_rolling_restarts),
+        (Rule::HeartbeatsFollowLinks, a_holder_keeps_its_lock_through_a_brief_loss_of_the_quorum),
         (Rule::RelayUntilDirect, one_working_link_keeps_a_lock_even_if_a_heartbeat_is_lost),
         (Rule::LatestContactCounts, one_working_link_keeps_a_lock_even_if_a_heartbeat_is_lost),
         (Rule::SilenceFromLastFrame, a_silent_holder_is_replaced_within_three_seconds),
