@@ -92,7 +92,8 @@ impl Ports {
         let used: Vec<String> = self.0[..SEATS.len()].iter().map(|(_, used)| used.to_string()).collect();
         format!(
             r#"#!/bin/sh
-if [ "$1" = node ]; then
+# A node without arguments has its peers in a configuration file.
+if [ "$1" = node ] && [ $# -gt 1 ]; then
     seat=0
     for port in {ports}; do
         seat=$((seat + 1))
