@@ -1,4 +1,4 @@
-import type { CallOptions, Cluster, Milliseconds } from "./types/cluster.js";
+import type { CallOptions, Cluster, Milliseconds, TimedOptions } from "./types/cluster.js";
 
 export * from "./types/cluster.js";
 
@@ -50,7 +50,7 @@ export interface Instance extends Cluster {
    * Resolves once this instance has caught up, and the cluster can lose another. In a rolling deployment, wait for this
    * before the next instance stops. Other calls need no such wait: they block until there is a quorum.
    */
-  ready(options?: CallOptions): Promise<void>;
+  ready(options?: TimedOptions): Promise<void>;
   /**
    * Releases this instance's locks, and gives its seat to a spare if one has caught up. The process can then exit. Call
    * it on `SIGTERM`.

@@ -43,7 +43,7 @@ class Instance extends Cluster {
     return this.#host.address;
   }
 
-  /** @param {import("../types/cluster.js").CallOptions} [options] */
+  /** @param {import("../types/cluster.js").TimedOptions} [options] */
   async ready(options) {
     const { timeout, signal } = read("ready", options, "timeout signal");
     const [tab, host] = [tabOf(this), this.#host];
