@@ -92,7 +92,12 @@ impl Device {
     /// Waits until it has direct links to this many devices.
     #[track_caller]
     pub(super) fn has_direct_peers(&self, count: usize) {
-        self.run(&format!("await until(cluster.networks(), ({{ peers }}) => peers.filter((to) => to.direct).length === {count})"));
+        // An attempt that began during a fault and its backoff can take 110 s, which is too long for one script.
+        let script = "
+            const linked = until(cluster.networks(), ({ peers }) => peers.filter((to) => to.direct).length === given);
+            return Promise.race([linked.then(() => true), new Promise((end) => setTimeout(end, 45_000, false))])";
+        let is_linked = (0..4).any(|_| self.run_with(script, json!(count)) == true);
+        assert!(is_linked, "not {count} direct links: {}", self.run("return cluster.network"));
     }
 
     /// Takes a lock and keeps it. Returns the fencing token.
