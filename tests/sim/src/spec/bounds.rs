@@ -9,7 +9,7 @@ use super::{Bounds, Call, Id, Op, Roster};
 
 /// A call at a seat. `Retry` and `End` name another call by its position in the list.
 const fn at(seat: Id, op: Op) -> Call {
-    Call { op, seat, epoch: None, is_abandoned: false }
+    Call { op, seat, epoch: None, is_abandoned: false, inquires: false }
 }
 
 impl Call {
@@ -19,6 +19,10 @@ impl Call {
 
     const fn abandoned(self) -> Self {
         Self { is_abandoned: true, ..self }
+    }
+
+    const fn inquiring(self) -> Self {
+        Self { inquires: true, ..self }
     }
 }
 
@@ -82,8 +86,15 @@ pub const NORMAL: &[Bounds] = &[
         ..VACANT
     },
     Bounds {
+        name: "a put, an end and a get",
+        needs: &[FlagsFromKnowers],
+        reaches: &[VACANCY],
+        calls: &[at(0, Put).abandoned(), at(2, End(0)), at(1, Get)],
+        ..VACANT
+    },
+    Bounds {
         name: "a swap, an end and a get",
-        needs: &[GetChecksFlags, FlagsFromKnowers, VotesFlagReads],
+        needs: &[GetChecksFlags, VotesFlagReads],
         reaches: &[REVISION, VACANCY],
         calls: &[at(0, swap(0)).abandoned(), at(2, End(FIRST)), at(1, Get)],
         ..OCCUPIED
@@ -92,7 +103,42 @@ pub const NORMAL: &[Bounds] = &[
         name: "a swap that outlives its entry",
         needs: &[UnknownAfterEnd],
         reaches: &[OUTLIVED],
-        calls: &[at(1, swap(0)), at(2, End(FIRST))],
+        calls: &[at(0, swap(0)), at(1, Retry(0)), at(2, End(FIRST))],
+        ..OCCUPIED
+    },
+    Bounds {
+        name: "the inquiry of a swap, expiry and a crash",
+        needs: &[NoVotesAfterAnEnd, InquiriesAskAllSeats, InquiriesEndWithTerm, InquiriesCloseTheRegister],
+        reaches: &[INQUIRY_WIN, VOID],
+        calls: &[at(1, swap(0)).inquiring(), at(2, End(FIRST))],
+        crashes: &[2],
+        has_expiry: true,
+        ..OCCUPIED
+    },
+    Bounds {
+        name: "the inquiry of a put and its end",
+        needs: &[PutsInquireFirst],
+        calls: &[at(1, Put).inquiring(), at(2, End(0))],
+        ..VACANT
+    },
+    Bounds {
+        name: "the inquiry of a put and a rival's end",
+        reaches: &[SECOND_PUT],
+        calls: &[at(1, Put).inquiring(), at(0, Put), at(2, End(1))],
+        ..VACANT
+    },
+    Bounds {
+        name: "a hedged swap, an end and a replaced store",
+        reaches: &[SWAP_END_AND_EPOCH, INHERITED_VOTE, OUTLIVED],
+        rosters: &[THREE, REPLACED],
+        calls: &[at(0, swap(0)).in_epoch(0), at(3, Retry(0)), at(1, End(FIRST)).in_epoch(0)],
+        ..OCCUPIED
+    },
+    Bounds {
+        name: "a swap, an end, an inquiry and a compaction",
+        reaches: &[INQUIRY_WIN, VOID],
+        rosters: &[THREE, COMPACTED],
+        calls: &[at(1, swap(0)).inquiring(), at(0, End(FIRST))],
         ..OCCUPIED
     },
     Bounds {
@@ -193,6 +239,13 @@ pub const NORMAL: &[Bounds] = &[
 
 /// The further bounds of the long tier.
 pub const LONG: &[Bounds] = &[
+    Bounds {
+        name: "a swap, an end, an inquiry and a replaced store",
+        reaches: &[SWAP_END_AND_EPOCH, INHERITED_VOTE, INQUIRY_WIN, VOID],
+        rosters: &[THREE, REPLACED],
+        calls: &[at(1, swap(0)).inquiring(), at(0, End(FIRST))],
+        ..OCCUPIED
+    },
     Bounds {
         name: "two puts, an end and a get",
         reaches: &[SUCCESSOR, VACANCY],

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `store` | The state of a store: acceptor, learner, receipts, floor and state transfer |
 //! | `request` | What a seat does for a client: proposing, reading, and the outcome of a swap |
+//! | `inquiry` | The outcome of a write whose generation has ended |
 //! | `world` | The steps that can happen |
 //! | `properties` | What must always hold, and what the bounds must reach |
 //! | [`Rule`] | The safety rules. Removing any one gives a counterexample |
@@ -11,17 +12,21 @@
 //!
 //! # Assumptions
 //!
-//! * A query may be delayed, repeated or lost. Its reply arrives at once, and the first quorum of replies counts.
-//! * A request has one query at a time, and uses one ballot. It may stop at any point, as when its seat crashes.
-//! * A step is durable at once. The home seat's vote in round 0 is a step of its own, so a crash can precede it.
+//! * A query may be delayed, repeated or lost. Its reply arrives at once, and the first quorum of replies counts. Only
+//!   a call that inquires can miss the vote that chooses an entry.
+//! * A request has one query at a time, and uses one ballot in a generation. It may stop at any point, as when its seat
+//!   crashes.
+//! * A step is durable at once, except that a crash can undo learning. The home seat's vote in round 0 is a step of its
+//!   own, so a crash can precede it.
 //! * Choosing a roster, freezing a quorum and one store's state transfer are one step each.
-//! * A store may learn any chosen entry, and any chosen end, at any time.
+//! * A seat may learn any chosen entry, and any chosen end, at any time.
 //! * An entry has one lease, and a swap has a lane of its own.
 //!
 //! It leaves out fences (a restarted seat never uses round 0), retried puts, tombstones, combined swaps, retired pages,
-//! the horizon of compacted keys, and whatever only delays a request or makes an unknown outcome exact.
+//! the horizon of compacted keys, recalls, the win of a put that was erased, and whatever only delays a request.
 
 pub mod bounds;
+mod inquiry;
 mod properties;
 mod request;
 mod rules;
@@ -82,6 +87,8 @@ struct Call {
     epoch: Option<u8>,
     /// Whether its client has given up. It still proposes, but does not read.
     is_abandoned: bool,
+    /// Whether its seat runs an inquiry once the generation of its write is over.
+    inquires: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -116,6 +123,10 @@ impl Spec {
 
     fn call(&self, call: Id) -> Call {
         self.bounds.calls[usize::from(call)]
+    }
+
+    fn has_inquiries(&self) -> bool {
+        self.bounds.calls.iter().any(|call| call.inquires)
     }
 
     /// Visits every state, breadth first, unless a property fails.

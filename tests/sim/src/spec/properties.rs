@@ -4,7 +4,7 @@ use stateright::Property;
 
 use super::Spec;
 use super::request::{Answer, History, Outcome};
-use super::store::{Entry, Mode};
+use super::store::{Entry, Mode, Store};
 use super::world::World;
 
 pub(super) fn safety() -> [Property<Spec>; 5] {
@@ -35,9 +35,11 @@ fn have_ended_before(history: &History, generation: u8) -> bool {
 }
 
 /// A write is chosen at most once. It is chosen if its client is told that it won, and never if told that it lost.
+/// After an inquiry's loss it may be chosen, but is never learned.
 fn exactly_once(history: &History) -> bool {
     let times = |request| history.chosen.iter().filter(|entry| entry.writer == request).count();
     history.chosen.iter().all(|entry| times(entry.writer) == 1 && !history.lost.has(entry.writer))
+        && history.void.iter().all(|request| !history.learned.has(request))
         && winner(history).is_none_or(|answer| times(answer.request) == 1)
 }
 
@@ -105,16 +107,44 @@ pub(super) const OUTLIVED: Goal = ("a chosen swap finds its generation over", |_
 });
 
 fn is_chosen_but_unknown(world: &World, answer: Answer) -> bool {
-    answer.outcome == Some(Outcome::Unknown)
-        && world.history.chosen.iter().any(|entry| entry.writer == answer.request)
+    answer.outcome == Some(Outcome::Unknown) && is_chosen(world, answer)
 }
+
+fn is_chosen(world: &World, answer: Answer) -> bool {
+    world.history.chosen.iter().any(|entry| entry.writer == answer.request)
+}
+
+fn is_in_last_epoch(spec: &Spec, answer: Answer) -> bool {
+    usize::from(answer.epoch) + 1 == spec.bounds.rosters.len()
+}
+
+pub(super) const INQUIRY_WIN: Goal = ("a swap wins after its end, in the last epoch", |spec, world| {
+    let is_vacant = |store: &Store| store.generation > 0;
+    winner(&world.history).is_some_and(|answer| is_in_last_epoch(spec, answer))
+        && world.stores.iter().all(is_vacant)
+});
+
+pub(super) const VOID: Goal = ("a chosen swap loses by an inquiry, in the last epoch", |spec, world| {
+    world.history.answer.is_some_and(|answer| {
+        answer.outcome == Some(Outcome::Void) && is_chosen(world, answer) && is_in_last_epoch(spec, answer)
+    })
+});
+
+pub(super) const SECOND_PUT: Goal = ("a put that has lost wins a later generation", |_, world| {
+    winner(&world.history).is_some_and(|answer| world.history.moved.has(answer.request))
+});
+
+pub(super) const SWAP_END_AND_EPOCH: Goal = ("a chosen swap has ended in the last epoch", |spec, world| {
+    world.history.answer.is_some_and(|answer| is_chosen(world, answer) && is_in_last_epoch(spec, answer))
+        && !world.history.ended.is_empty()
+});
 
 pub(super) const SUCCESSOR: Goal = ("two generations are chosen", |_, world| {
     world.history.chosen.iter().filter(|entry| entry.version.revision == 0).count() > 1
 });
 
 pub(super) const LAST_EPOCH: Goal = ("a write wins in the last epoch", |spec, world| {
-    winner(&world.history).is_some_and(|answer| usize::from(answer.epoch) + 1 == spec.bounds.rosters.len())
+    winner(&world.history).is_some_and(|answer| is_in_last_epoch(spec, answer))
 });
 
 pub(super) const INHERITED_VOTE: Goal = ("a voter holds a vote of an earlier epoch", |_, world| {

@@ -1,28 +1,40 @@
 //! What a seat does for a client.
 
+use super::inquiry::{Inquiry, Sent};
 use super::set::Set;
 use super::store::{Ballot, Entry, Store, Version, Vote};
 use super::{Id, Op, Rule, Spec};
 
-/// What has happened, whether or not any store knows it. Only the properties depend on `timely`, `lost` and `answer`.
+/// What has happened, whether or not any store knows it. Only the properties depend on the fields after `round`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct History {
     /// The entries that a quorum has accepted at one ballot, or that a read took to be chosen. Sorted.
     pub(super) chosen: Vec<Entry>,
     /// The leases whose ends a quorum has accepted.
     pub(super) ended: Set,
+    /// The writes that a store has learned at any time. Only with inquiries.
+    pub(super) learned: Set,
+    /// The seats of the epochs in which entries were chosen. Any other store only hears of what one has learned.
+    pub(super) seats: Set,
     /// The highest round so far. A new ballot takes the next, so ballots are ordered by their starts.
     round: u8,
     /// The writes that were proposed before their lease ended.
     pub(super) timely: Set,
     /// The swaps whose clients were told that they lost.
     pub(super) lost: Set,
+    /// The same, for those that an inquiry has settled.
+    pub(super) void: Set,
+    /// The puts that an inquiry has let go on to a later generation.
+    pub(super) moved: Set,
     /// What the last step told a client.
     pub(super) answer: Option<Answer>,
 }
 
 impl History {
-    fn choose(&mut self, entry: Entry) {
+    fn choose(&mut self, spec: &Spec, epoch: u8, entry: Entry) {
+        if spec.has_inquiries() && !self.learned.has(entry.writer) {
+            self.seats.merge(spec.roster(epoch).stores.iter().copied().collect());
+        }
         if let Err(place) = self.chosen.binary_search(&entry) {
             self.chosen.insert(place, entry);
         }
@@ -35,7 +47,7 @@ pub(super) struct Answer {
     pub(super) epoch: u8,
     /// `None` for a get.
     pub(super) outcome: Option<Outcome>,
-    /// The read that it rests on, with the entry in force. `None` if it rests on votes.
+    /// The read that it rests on, with the entry in force. `None` if it rests on votes or an inquiry.
     pub(super) read: Option<(Read, Option<Entry>)>,
 }
 
@@ -43,6 +55,8 @@ pub(super) struct Answer {
 pub(super) enum Outcome {
     Won,
     Lost,
+    /// Reported as a loss. The swap may be chosen, but no store ever learns it, so no client reads it.
+    Void,
     /// A timeout, Forgotten or `LeaseEnded`.
     Unknown,
 }
@@ -72,6 +86,7 @@ enum Query {
     Accept { vote: Vote, is_flagged: bool },
     End { lease: Id },
     Read { read: Read, replies: Vec<ReadReply> },
+    Inquiry(Inquiry),
 }
 
 /// One try of a call, at one seat.
@@ -82,6 +97,8 @@ pub(super) struct Request {
     pub(super) epoch: u8,
     replied: Set,
     has_proposed: bool,
+    /// Only for a call that inquires.
+    sent: Option<Sent>,
     is_done: bool,
 }
 
@@ -100,12 +117,24 @@ fn is_abandoned(spec: &Spec, call: Id) -> bool {
 }
 
 impl Request {
-    pub(super) fn awaits(&self, store: Id) -> bool {
-        self.query.is_some() && !self.replied.has(store)
+    pub(super) fn awaits(&self, spec: &Spec, store: Id) -> bool {
+        let counts = match self.query {
+            None => false,
+            Some(Query::Inquiry(_)) => self.sent.is_some_and(|sent| sent.trusts(spec, store)),
+            Some(_) => true,
+        };
+        counts && !self.replied.has(store)
+    }
+
+    pub(super) fn witnesses(&mut self) -> Option<&mut Set> {
+        self.sent.as_mut().filter(|sent| sent.is_swap()).map(|sent| &mut sent.witnesses)
     }
 
     pub(super) fn may_propose(&self, spec: &Spec, call: Id, seat: &Store) -> bool {
         let is_allowed = match resolve(spec, call).1 {
+            Op::Put if self.may_inquire(seat) && !spec.keeps(Rule::PutsInquireFirst) => {
+                return seat.learned.is_none();
+            }
             Op::Put => seat.learned.is_none(),
             Op::Swap(expected) => {
                 seat.learned.is_some_and(|base| base.version == expected || !spec.keeps(Rule::BindToRevision))
@@ -119,6 +148,16 @@ impl Request {
 
     pub(super) fn may_read(&self, spec: &Spec, call: Id) -> bool {
         !self.is_done && matches!(resolve(spec, call).1, Op::Get | Op::Swap(_)) && !is_abandoned(spec, call)
+    }
+
+    pub(super) fn may_inquire(&self, seat: &Store) -> bool {
+        self.sent.is_some_and(|sent| sent.is_over_at(seat))
+    }
+
+    /// Whether the next vote would choose an entry, for a call that inquires.
+    pub(super) fn may_lose_vote(&self, spec: &Spec) -> bool {
+        let is_deciding = self.replied.len() + 1 == spec.roster(self.epoch).quorum();
+        self.sent.is_some() && is_deciding && matches!(self.query, Some(Query::Accept { .. }))
     }
 
     fn send(&mut self, epoch: u8, query: Query) {
@@ -138,6 +177,8 @@ impl Request {
         let own =
             Entry { version: seat.open(), lease: seat.learned.map_or(writer, |base| base.lease), writer };
         self.has_proposed = true;
+        let witnesses = spec.roster(seat.epoch).stores.iter().copied().collect();
+        self.sent = spec.call(call).inquires.then_some(Sent { entry: own, witnesses });
         if !history.ended.has(own.lease) {
             history.timely.insert(writer);
         }
@@ -161,14 +202,21 @@ impl Request {
         self.send(seat.epoch, Query::Read { read, replies: Vec::new() });
     }
 
-    /// The query reaches a store, and the seat counts the reply. Returns `None` if the store refuses it.
+    /// Starts an inquiry, and gives up on any earlier query.
+    pub(super) fn inquire(&mut self, seat: &Store) -> Option<()> {
+        self.send(seat.epoch, Query::Inquiry(Inquiry::new(self.sent?, seat)));
+        Some(())
+    }
+
+    /// The query reaches a store, and the seat counts the reply. Returns `None` if the store refuses it, and otherwise
+    /// the answer for the client, if there is one yet.
     pub(super) fn deliver(
         &mut self,
         spec: &Spec,
         call: Id,
         (id, store): (Id, &mut Store),
         history: &mut History,
-    ) -> Option<()> {
+    ) -> Option<Option<Answer>> {
         match self.query.as_mut()? {
             Query::Prepare { ballot, own, highest } => {
                 *highest = store.promise(spec, own.version, *ballot)?.max(*highest);
@@ -176,24 +224,38 @@ impl Request {
             Query::Accept { vote, is_flagged } => *is_flagged |= store.accept(spec, *vote)?,
             Query::End { lease } => store.accept_end(spec, *lease)?,
             Query::Read { read, replies } => replies.push(read.reply(spec, call, store)?),
+            Query::Inquiry(inquiry) => inquiry.deliver(spec, store)?,
         }
         self.replied.insert(id);
-        if self.replied.len() == spec.roster(self.epoch).quorum()
-            && let Some(answer) = self.conclude(spec, call, history)
-            && !is_abandoned(spec, call)
-        {
-            *self = Self { is_done: true, ..Self::default() };
-            if answer.outcome == Some(Outcome::Lost) {
-                history.lost.insert(answer.request);
-            }
-            history.answer = Some(answer);
-        }
-        Some(())
+        Some(self.has_enough_replies(spec).then(|| self.conclude(spec, call, history)).flatten())
     }
 
-    /// A quorum has replied. Returns the answer for the client, if there is one yet.
+    /// Responds to the client, unless that no longer waits for this try.
+    pub(super) fn answer(&mut self, spec: &Spec, call: Id, answer: Answer, history: &mut History) {
+        if is_abandoned(spec, call) {
+            return;
+        }
+        *self = Self { is_done: true, ..Self::default() };
+        match answer.outcome {
+            Some(Outcome::Lost) => history.lost.insert(answer.request),
+            Some(Outcome::Void) => history.void.insert(answer.request),
+            Some(Outcome::Won | Outcome::Unknown) | None => {}
+        }
+        history.answer = Some(answer);
+    }
+
+    fn has_enough_replies(&self, spec: &Spec) -> bool {
+        let (roster, replies) = (spec.roster(self.epoch), self.replied.len());
+        match &self.query {
+            Some(Query::Inquiry(inquiry)) => inquiry.outcome(spec, roster, replies).is_some(),
+            _ => replies == roster.quorum(),
+        }
+    }
+
+    /// Ends a query that has enough replies. Returns the answer for the client, if there is one yet.
     fn conclude(&mut self, spec: &Spec, call: Id, history: &mut History) -> Option<Answer> {
         let ((request, op), epoch, query) = (resolve(spec, call), self.epoch, self.query.take()?);
+        let replies = self.replied.len();
         self.drop_query();
         match query {
             Query::Prepare { ballot, own, highest } => {
@@ -203,7 +265,7 @@ impl Request {
                 None
             }
             Query::Accept { vote: (_, entry), is_flagged } => {
-                history.choose(entry);
+                history.choose(spec, epoch, entry);
                 let has_won = entry.writer == request && (!is_flagged || !spec.keeps(Rule::WinMustBeInForce));
                 has_won.then_some(Answer { request, epoch, outcome: Some(Outcome::Won), read: None })
             }
@@ -220,6 +282,16 @@ impl Request {
                 let swap = Swap { request, expected, may_be_proposed: self.has_proposed || is_marked };
                 let outcome = swap.outcome(spec, read.generation, found, &replies)?;
                 Some(Answer { outcome: Some(outcome), ..answer })
+            }
+            Query::Inquiry(inquiry) => {
+                let outcome = inquiry.outcome(spec, spec.roster(epoch), replies);
+                if op == Op::Put && outcome == Some(Outcome::Lost) {
+                    // It may be proposed in a later generation, but not in its old one, which its seat has left.
+                    *self = Self::default();
+                    history.moved.insert(request);
+                    return None;
+                }
+                Some(Answer { request, epoch, outcome, read: None })
             }
         }
     }
@@ -255,7 +327,7 @@ impl Read {
                 (is_chosen || !spec.keeps(Rule::FinishMinority)).then_some(entry)?
             }
         };
-        history.choose(entry);
+        history.choose(spec, epoch, entry);
         let shows_in_force = |reply: &ReadReply| {
             let voted = reply.vote.map(|(_, voted)| voted);
             let may_be_replaced = voted.is_some_and(|voted| voted.version > entry.version);

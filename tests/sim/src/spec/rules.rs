@@ -68,6 +68,18 @@ rules! {
     /// Its outcome is also unknown while the key has not reached the version that it expects.
     UnknownBeforeVersion,
 
+    // Inquiries.
+    /// An acceptor that has accepted the end of an entry votes for no revision of it.
+    NoVotesAfterAnEnd,
+    /// A swap has lost only if no seat at all has its receipt.
+    InquiriesAskAllSeats,
+    /// Those must be the seats of its first try, and none may have restarted.
+    InquiriesEndWithTerm,
+    /// A store that replies has left the swap's generation, so it can no longer learn the swap.
+    InquiriesCloseTheRegister,
+    /// A put goes on to a later generation only if a quorum does not flag its lease.
+    PutsInquireFirst,
+
     // Epochs.
     /// An acceptor replies only to queries of its own epoch.
     EpochsMatch,

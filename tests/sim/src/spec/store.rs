@@ -44,6 +44,16 @@ pub(super) enum Mode {
     Sealed,
 }
 
+/// The part of a store that learning changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Row {
+    generation: u8,
+    learned: Option<Entry>,
+    promised: Option<Ballot>,
+    vote: Option<Vote>,
+    receipts: Set,
+}
+
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Store {
     pub(super) epoch: u8,
@@ -58,7 +68,7 @@ pub(super) struct Store {
     /// The promise and the vote are for the [open register](Self::open).
     promised: Option<Ballot>,
     pub(super) vote: Option<Vote>,
-    /// Whether its seat has proposed in round 0 there. Only this field is not durable.
+    /// Whether its seat has proposed in round 0 there. It is not durable.
     pub(super) has_used_round_zero: bool,
     /// The leases whose ends it has accepted.
     pub(super) flags: Set,
@@ -66,6 +76,8 @@ pub(super) struct Store {
     pub(super) receipts: Set,
     /// The highest version whose receipt it may have dropped.
     pub(super) horizon: Option<Version>,
+    /// What its disk still holds, if it has learned entries since and changed nothing else in the row.
+    pub(super) on_disk: Option<Row>,
 }
 
 impl Store {
@@ -83,6 +95,7 @@ impl Store {
     pub(super) fn advance(&mut self, generation: u8) {
         if generation > self.generation {
             self.reset(generation.max(self.floor), None);
+            self.on_disk = None;
         }
     }
 
@@ -101,16 +114,20 @@ impl Store {
         if !is_open || self.promised > Some(ballot) && spec.keeps(Rule::KeepPromises) {
             return None;
         }
-        self.promised = self.promised.max(Some(ballot));
+        (self.promised, self.on_disk) = (self.promised.max(Some(ballot)), None);
         Some(self.vote.filter(|(_, entry)| entry.version == version))
     }
 
     /// Phase 2b. Returns whether the vote is flagged.
     pub(super) fn accept(&mut self, spec: &Spec, (ballot, entry): Vote) -> Option<bool> {
         self.refuse_if_frozen(spec)?;
+        let is_flagged = self.flags.has(entry.lease);
+        if is_flagged && entry.version.revision > 0 && spec.keeps(Rule::NoVotesAfterAnEnd) {
+            return None;
+        }
         self.promise(spec, entry.version, ballot)?;
         self.vote = Some((ballot, entry));
-        Some(self.flags.has(entry.lease))
+        Some(is_flagged)
     }
 
     /// All proposals for an end register are the same, so it needs no ballots.
@@ -140,8 +157,16 @@ impl Store {
         }
     }
 
+    /// Learns an entry without writing that yet.
+    pub(super) fn learn_lazily(&mut self, spec: &Spec, entry: Entry) {
+        let Self { generation, learned, promised, vote, receipts, .. } = *self;
+        self.on_disk.get_or_insert(Row { generation, learned, promised, vote, receipts });
+        self.learn(spec, entry);
+    }
+
     /// Drops the receipt of an entry.
     pub(super) fn expire(&mut self, spec: &Spec, entry: Entry) {
+        self.on_disk = None;
         self.receipts.remove(entry.writer);
         if spec.keeps(Rule::ReceiptsLeaveAHorizon) {
             self.horizon = self.horizon.max(Some(entry.version));
@@ -159,6 +184,9 @@ impl Store {
 
     pub(super) fn crash(&mut self, spec: &Spec) {
         (self.opening, self.has_used_round_zero) = (self.opening + 1, false);
+        if let Some(Row { generation, learned, promised, vote, receipts }) = self.on_disk.take() {
+            *self = Self { generation, learned, promised, vote, receipts, ..*self };
+        }
         match spec.without {
             Some(Rule::PersistPromises) => self.promised = self.vote.map(|(ballot, _)| ballot),
             Some(Rule::PersistBeforeAnswer) => self.vote = None,
@@ -185,8 +213,13 @@ impl Store {
         }
     }
 
+    pub(super) fn freeze(&mut self) {
+        (self.mode, self.on_disk) = (Mode::Frozen, None);
+    }
+
     pub(super) fn seal(&mut self, epoch: u8) {
         (self.epoch, self.mode, self.has_used_round_zero) = (epoch, Mode::Sealed, false);
+        self.on_disk = None;
     }
 
     /// The state transfer, which is phase 1 for every register. Afterwards it votes in its epoch.
@@ -211,6 +244,6 @@ impl Store {
         if !stays {
             self.advance(self.floor);
         }
-        self.mode = Mode::Voting;
+        (self.mode, self.on_disk) = (Mode::Voting, None);
     }
 }

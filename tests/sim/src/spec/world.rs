@@ -25,10 +25,16 @@ pub enum Step {
     Propose { call: Id },
     /// A seat sends Read.
     Read { call: Id },
+    /// A seat sends the Read of an inquiry.
+    Inquire { call: Id },
     /// A store receives the query of a call, and its seat receives the reply.
     Deliver { call: Id, store: Id },
+    /// A store casts the deciding vote for an inquiring call, but its seat does not receive the reply.
+    LoseVote { call: Id, store: Id },
     /// A store learns a chosen entry.
     Learn { store: Id, entry: Entry },
+    /// A store writes what it has learned.
+    Write { store: Id },
     /// A store learns that its entry's lease has ended.
     Vacate { store: Id },
     /// A store drops its vacant row.
@@ -56,6 +62,7 @@ impl World {
             spec.roster(0).stores.iter().for_each(|id| stores[usize::from(*id)].learn(spec, entry));
             history.chosen.push(entry);
             history.timely.insert(FIRST);
+            history.learned.insert(FIRST);
         }
         let requests = vec![Request::default(); spec.bounds.calls.len()];
         Self { stores, requests, epoch: 0, is_frozen: false, history }
@@ -83,9 +90,14 @@ impl World {
             if epoch.is_none_or(|epoch| epoch == seat.epoch) && self.voters(spec, seat.epoch).has(id) {
                 steps.extend(request.may_propose(spec, call, seat).then_some(Step::Propose { call }));
                 steps.extend(request.may_read(spec, call).then_some(Step::Read { call }));
+                steps.extend(request.may_inquire(seat).then_some(Step::Inquire { call }));
             }
-            let awaited = self.voters(spec, request.epoch).iter().filter(|store| request.awaits(*store));
-            steps.extend(awaited.map(|store| Step::Deliver { call, store }));
+            let awaited =
+                self.voters(spec, request.epoch).iter().filter(|store| request.awaits(spec, *store));
+            for store in awaited {
+                steps.push(Step::Deliver { call, store });
+                steps.extend(request.may_lose_vote(spec).then_some(Step::LoseVote { call, store }));
+            }
         }
         for (store, state) in (0..).zip(&self.stores) {
             if spec.roster(state.epoch).stores.contains(&store) {
@@ -96,8 +108,10 @@ impl World {
     }
 
     fn background_steps(&self, spec: &Spec, (store, state): (Id, &Store), steps: &mut Vec<Step>) {
+        // Who learns first matters only to inquiries.
+        let counts_votes = self.history.seats.has(store) || !spec.has_inquiries();
         for &entry in &self.history.chosen {
-            if entry.version >= state.open() {
+            if entry.version >= state.open() && (counts_votes || self.history.learned.has(entry.writer)) {
                 steps.push(Step::Learn { store, entry });
             }
             if spec.bounds.has_expiry && state.receipts.has(entry.writer) {
@@ -110,9 +124,12 @@ impl World {
             None if state.may_forget(spec) => steps.push(Step::Forget { store }),
             _ => {}
         }
-        if spec.bounds.crashes.contains(&store) && state.opening == 0 {
-            steps.push(Step::Crash { store });
-        }
+        steps.extend(state.on_disk.map(|_| Step::Write { store }));
+        steps.extend(self.may_crash(spec, store).then_some(Step::Crash { store }));
+    }
+
+    fn may_crash(&self, spec: &Spec, store: Id) -> bool {
+        spec.bounds.crashes.contains(&store) && self.stores[usize::from(store)].opening == 0
     }
 
     fn epoch_steps(&self, spec: &Spec, steps: &mut Vec<Step>) {
@@ -159,6 +176,34 @@ impl World {
         }
     }
 
+    fn learn(&mut self, spec: &Spec, store: Id, entry: Entry) {
+        // Both conditions only save states.
+        if self.may_crash(spec, store) {
+            self.stores[usize::from(store)].learn_lazily(spec, entry);
+        } else {
+            self.stores[usize::from(store)].learn(spec, entry);
+        }
+        if spec.has_inquiries() {
+            self.history.learned.insert(entry.writer);
+        }
+    }
+
+    fn seal(&mut self, spec: &Spec, store: Id, epoch: u8) {
+        let state = &mut self.stores[usize::from(store)];
+        let keeps_seats =
+            (state.epoch..epoch).all(|old| spec.roster(old).stores == spec.roster(epoch).stores);
+        state.seal(epoch);
+        for (call, request) in spec.bounds.calls.iter().zip(&mut self.requests) {
+            if let Some(witnesses) = request.witnesses().filter(|_| call.seat == store && !keeps_seats) {
+                *witnesses = Set::default();
+            }
+        }
+        if epoch > self.epoch {
+            (self.epoch, self.is_frozen) = (epoch, false);
+        }
+        self.drop_dead_queries(spec);
+    }
+
     /// The state after a step, or `None` if a store refuses a query.
     pub(super) fn after(&self, spec: &Spec, step: Step) -> Option<Self> {
         let mut next = self.clone();
@@ -171,35 +216,40 @@ impl World {
                 requests[usize::from(call)].propose(spec, call, &mut stores[seat(call)], history);
             }
             Step::Read { call } => requests[usize::from(call)].read(&stores[seat(call)], history),
+            Step::Inquire { call } => requests[usize::from(call)].inquire(&stores[seat(call)])?,
             Step::Deliver { call, store } => {
+                let acceptor = (store, &mut stores[usize::from(store)]);
+                let request = &mut requests[usize::from(call)];
+                let answer = request.deliver(spec, call, acceptor, history)?;
+                answer.into_iter().for_each(|answer| request.answer(spec, call, answer, history));
+            }
+            Step::LoseVote { call, store } => {
                 let acceptor = (store, &mut stores[usize::from(store)]);
                 requests[usize::from(call)].deliver(spec, call, acceptor, history)?;
             }
-            Step::Learn { store, entry } => stores[usize::from(store)].learn(spec, entry),
+            Step::Learn { store, entry } => next.learn(spec, store, entry),
+            Step::Write { store } => stores[usize::from(store)].on_disk = None,
             Step::Vacate { store } => {
                 let store = &mut stores[usize::from(store)];
                 store.advance(store.generation + 1);
             }
             Step::Forget { store } => stores[usize::from(store)].forget(),
             Step::ExpireReceipt { store, entry } => stores[usize::from(store)].expire(spec, entry),
-            Step::Crash { store } => stores[usize::from(store)].crash(spec),
+            Step::Crash { store } => {
+                stores[usize::from(store)].crash(spec);
+                requests.iter_mut().filter_map(Request::witnesses).for_each(|all| all.remove(store));
+            }
             Step::Freeze { quorum } => {
                 for id in quorum.iter() {
                     let store = &mut stores[usize::from(id)];
                     if spec.keeps(Rule::CatchUpBeforeFreeze) {
                         states(quorum).for_each(|source| store.catch_up(spec, &source));
                     }
-                    store.mode = Mode::Frozen;
+                    store.freeze();
                 }
                 next.is_frozen = true;
             }
-            Step::Seal { store, epoch } => {
-                stores[usize::from(store)].seal(epoch);
-                if epoch > self.epoch {
-                    (next.epoch, next.is_frozen) = (epoch, false);
-                }
-                next.drop_dead_queries(spec);
-            }
+            Step::Seal { store, epoch } => next.seal(spec, store, epoch),
             Step::TakeOver { store, sources } => {
                 stores[usize::from(store)].take_over(spec, &states(sources).collect::<Vec<_>>());
             }
