@@ -46,7 +46,7 @@ impl Inquiry {
     /// Counts a store's reply. Returns `None` if the store refuses the query.
     pub(super) fn deliver(&mut self, spec: &Spec, store: &mut Store) -> Option<()> {
         if spec.keeps(Rule::InquiriesCloseTheRegister) {
-            store.enter(spec, self.generation)?;
+            store.enter(spec.rules(), self.generation)?;
         }
         let Entry { version, lease, writer } = self.entry;
         self.is_flagged |=

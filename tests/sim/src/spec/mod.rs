@@ -3,6 +3,7 @@
 //! | Module | Subject |
 //! |---|---|
 //! | `store` | The state of a store: acceptor, learner, receipts, floor and state transfer |
+//! | `read` | What the replies to a read show |
 //! | `request` | What a seat does for a client: proposing, reading, and the outcome of a swap |
 //! | `inquiry` | The outcome of a write whose generation has ended |
 //! | `world` | The steps that can happen |
@@ -28,10 +29,11 @@
 pub mod bounds;
 mod inquiry;
 mod properties;
+pub(crate) mod read;
 mod request;
 mod rules;
-mod set;
-mod store;
+pub(crate) mod set;
+pub(crate) mod store;
 mod world;
 
 use std::fmt;
@@ -40,11 +42,12 @@ use stateright::{Checker, Expectation, HasDiscoveries, Model, Property};
 
 use properties::Goal;
 pub use rules::Rule;
+pub(crate) use rules::Rules;
 use store::Version;
 use world::{Step, World};
 
 /// The number of a store, or of a call. A call's number is also its request ID, and the lease of its entry.
-type Id = u8;
+pub(crate) type Id = u8;
 
 /// The limits of one exhaustive search.
 pub struct Bounds {
@@ -113,8 +116,18 @@ pub struct Spec {
 }
 
 impl Spec {
+    fn rules(&self) -> Rules {
+        Rules { without: self.without }
+    }
+
     fn keeps(&self, rule: Rule) -> bool {
-        self.without != Some(rule)
+        self.rules().keeps(rule)
+    }
+
+    /// The floor of an epoch.
+    fn floor(&self, epoch: u8) -> u8 {
+        let first = if self.keeps(Rule::FloorNeverFalls) { 0 } else { epoch };
+        (first..=epoch).map(|epoch| self.roster(epoch).floor).max().unwrap_or(0)
     }
 
     fn roster(&self, epoch: u8) -> &'static Roster {

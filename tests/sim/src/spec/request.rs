@@ -1,8 +1,9 @@
 //! What a seat does for a client.
 
 use super::inquiry::{Inquiry, Sent};
+use super::read::{ReadReply, is_recent, was_vacant};
 use super::set::Set;
-use super::store::{Ballot, Entry, Store, Version, Vote};
+use super::store::{Ballot, Entry, Store, Version, Vote, adopt};
 use super::{Id, Op, Rule, Spec};
 
 /// What has happened, whether or not any store knows it. Only the properties depend on the fields after `round`.
@@ -17,7 +18,7 @@ pub(super) struct History {
     /// The seats of the epochs in which entries were chosen. Any other store only hears of what one has learned.
     pub(super) seats: Set,
     /// The highest round so far. A new ballot takes the next, so ballots are ordered by their starts.
-    round: u8,
+    round: u16,
     /// The writes that were proposed before their lease ended.
     pub(super) timely: Set,
     /// The swaps whose clients were told that they lost.
@@ -66,16 +67,15 @@ pub(super) struct Read {
     pub(super) generation: u8,
     /// The entry that the seat had learned. The query names its lease.
     known: Option<Entry>,
-    /// For the properties: the latest chosen version and the ended leases when the query was sent.
+    /// For the properties: the latest chosen version and the ended leases when the query was sent, or the earlier
+    /// one on which it builds.
     pub(super) latest: Option<Version>,
     pub(super) ended: Set,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct ReadReply {
-    learned: Option<Entry>,
-    vote: Option<Vote>,
-    flags: Set,
+struct Reply {
+    state: ReadReply,
     has_receipt: bool,
     is_within_horizon: bool,
 }
@@ -85,7 +85,7 @@ enum Query {
     Prepare { ballot: Ballot, own: Entry, highest: Option<Vote> },
     Accept { vote: Vote, is_flagged: bool },
     End { lease: Id },
-    Read { read: Read, replies: Vec<ReadReply> },
+    Read { read: Read, replies: Vec<Reply> },
     Inquiry(Inquiry),
 }
 
@@ -97,6 +97,8 @@ pub(super) struct Request {
     pub(super) epoch: u8,
     replied: Set,
     has_proposed: bool,
+    /// For a get: its first read that a quorum has answered, and the lowest limit since.
+    earlier: Option<(Read, Version)>,
     /// Only for a call that inquires.
     sent: Option<Sent>,
     is_done: bool,
@@ -185,7 +187,7 @@ impl Request {
         let id = spec.call(call).seat;
         let ballot = Ballot { epoch: seat.epoch, round: 0, seat: id, opening: seat.opening };
         let is_home = spec.roster(seat.epoch).stores[0] == id || !spec.keeps(Rule::HomeOnly);
-        if is_home && seat.may_use_round_zero(spec) {
+        if is_home && seat.may_use_round_zero(spec.rules()) {
             seat.has_used_round_zero = true;
             self.send(seat.epoch, Query::Accept { vote: (ballot, own), is_flagged: false });
         } else {
@@ -198,8 +200,17 @@ impl Request {
     /// Starts a read, and gives up on any earlier query.
     pub(super) fn read(&mut self, seat: &Store, history: &History) {
         let latest = history.chosen.last().map(|entry| entry.version);
-        let read = Read { generation: seat.generation, known: seat.learned, latest, ended: history.ended };
+        let (latest, ended) =
+            self.earlier.map_or((latest, history.ended), |(read, _)| (read.latest, read.ended));
+        let read = Read { generation: seat.generation, known: seat.learned, latest, ended };
         self.send(seat.epoch, Query::Read { read, replies: Vec::new() });
+    }
+
+    /// The answer to a get if the seat's generation had no entry at its earlier read.
+    pub(super) fn vacancy(&self, call: Id, seat: &Store) -> Option<Answer> {
+        let (read, _) = self.earlier.filter(|(_, limit)| was_vacant(seat.generation, *limit))?;
+        let read = Read { generation: seat.generation, ..read };
+        Some(Answer { request: call, epoch: seat.epoch, outcome: None, read: Some((read, None)) })
     }
 
     /// Starts an inquiry, and gives up on any earlier query.
@@ -219,10 +230,10 @@ impl Request {
     ) -> Option<Option<Answer>> {
         match self.query.as_mut()? {
             Query::Prepare { ballot, own, highest } => {
-                *highest = store.promise(spec, own.version, *ballot)?.max(*highest);
+                *highest = store.promise(spec.rules(), own.version, *ballot)?.max(*highest);
             }
-            Query::Accept { vote, is_flagged } => *is_flagged |= store.accept(spec, *vote)?,
-            Query::End { lease } => store.accept_end(spec, *lease)?,
+            Query::Accept { vote, is_flagged } => *is_flagged |= store.accept(spec.rules(), *vote)?,
+            Query::End { lease } => store.accept_end(spec.rules(), *lease)?,
             Query::Read { read, replies } => replies.push(read.reply(spec, call, store)?),
             Query::Inquiry(inquiry) => inquiry.deliver(spec, store)?,
         }
@@ -259,8 +270,7 @@ impl Request {
         self.drop_query();
         match query {
             Query::Prepare { ballot, own, highest } => {
-                let adopted = highest.filter(|_| spec.keeps(Rule::HighestAcceptedWins));
-                let vote = (ballot, adopted.map_or(own, |(_, entry)| entry));
+                let vote = (ballot, adopt(spec.rules(), highest, own));
                 self.send(epoch, Query::Accept { vote, is_flagged: false });
                 None
             }
@@ -275,7 +285,12 @@ impl Request {
                 None
             }
             Query::Read { read, replies } => {
-                let found = read.verdict(spec, epoch, &replies, history)?;
+                let limit = replies.iter().map(|reply| reply.state.limit(spec.rules())).max()?;
+                let limit = self.earlier.map_or(limit, |(_, earlier)| earlier.min(limit));
+                // Only the reference of the properties is kept, which saves states.
+                self.earlier =
+                    (op == Op::Get).then_some((Read { generation: 0, known: None, ..read }, limit));
+                let found = read.verdict(spec, (epoch, limit), &replies, history)?;
                 let answer = Answer { request, epoch, outcome: None, read: Some((read, found)) };
                 let Op::Swap(expected) = op else { return Some(answer) };
                 let is_marked = request != call && spec.keeps(Rule::RetriesAreMarked);
@@ -298,45 +313,36 @@ impl Request {
 }
 
 impl Read {
-    fn reply(&self, spec: &Spec, call: Id, store: &mut Store) -> Option<ReadReply> {
-        store.enter(spec, self.generation)?;
-        let Store { learned, vote, .. } = *store;
-        let entries = [self.known, learned, vote.map(|(_, entry)| entry)].into_iter().flatten();
-        let flags = entries.map(|entry| entry.lease).filter(|lease| store.flags.has(*lease)).collect();
+    fn reply(&self, spec: &Spec, call: Id, store: &mut Store) -> Option<Reply> {
+        let state = ReadReply::of(spec.rules(), store, self.generation, self.known)?;
         let (request, op) = resolve(spec, call);
         let is_within_horizon = matches!(op, Op::Swap(expected) if store.horizon > Some(expected));
-        Some(ReadReply { learned, vote, flags, has_receipt: store.receipts.has(request), is_within_horizon })
+        Some(Reply { state, has_receipt: store.receipts.has(request), is_within_horizon })
     }
 
     /// The entry in force, if any, or `None` if a quorum's replies are inconclusive.
     fn verdict(
         &self,
         spec: &Spec,
-        epoch: u8,
-        replies: &[ReadReply],
+        (epoch, limit): (u8, Version),
+        replies: &[Reply],
         history: &mut History,
     ) -> Option<Option<Entry>> {
-        let learned = replies.iter().map(|reply| reply.learned).fold(self.known, Option::max);
-        let highest = replies.iter().filter_map(|reply| reply.vote).max();
+        let learned = replies.iter().map(|reply| reply.state.learned).fold(self.known, Option::max);
+        let highest = replies.iter().filter_map(|reply| reply.state.vote).max();
         let entry = match (learned, highest) {
             (None, None) => return Some(None),
             (Some(entry), _) => entry,
             (None, Some((ballot, entry))) => {
                 let is_vote = ballot.epoch == epoch || !spec.keeps(Rule::TakenOverIsNoVote);
-                let is_chosen = is_vote && replies.iter().all(|reply| reply.vote == highest);
+                let is_chosen = is_vote && replies.iter().all(|reply| reply.state.vote == highest);
                 (is_chosen || !spec.keeps(Rule::FinishMinority)).then_some(entry)?
             }
         };
         history.choose(spec, epoch, entry);
-        let shows_in_force = |reply: &ReadReply| {
-            let voted = reply.vote.map(|(_, voted)| voted);
-            let may_be_replaced = voted.is_some_and(|voted| voted.version > entry.version);
-            let is_informed = [self.known, reply.learned, voted].contains(&Some(entry));
-            (!may_be_replaced || !spec.keeps(Rule::VotesFlagReads))
-                && (is_informed || !spec.keeps(Rule::FlagsFromKnowers))
-                && (!reply.flags.has(entry.lease) || !spec.keeps(Rule::GetChecksFlags))
-        };
-        replies.iter().all(shows_in_force).then_some(Some(entry))
+        let is_in_force =
+            replies.iter().all(|reply| reply.state.shows_in_force(spec.rules(), entry, self.known));
+        (is_in_force && is_recent(entry, limit)).then_some(Some(entry))
     }
 }
 
@@ -354,7 +360,7 @@ impl Swap {
         spec: &Spec,
         generation: u8,
         found: Option<Entry>,
-        replies: &[ReadReply],
+        replies: &[Reply],
     ) -> Option<Outcome> {
         let (version, expected) = (found.map(|entry| entry.version), self.expected);
         let is_unknown = if version == Some(expected) {

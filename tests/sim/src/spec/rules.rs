@@ -1,5 +1,17 @@
 //! The safety rules. One that has a counterpart in `core/src/rules` has the same name.
 
+/// All rules, or all but one.
+#[derive(Clone, Copy)]
+pub(crate) struct Rules {
+    pub(crate) without: Option<Rule>,
+}
+
+impl Rules {
+    pub(crate) fn keeps(self, rule: Rule) -> bool {
+        self.without != Some(rule)
+    }
+}
+
 macro_rules! rules {
     ($($(#[$doc:meta])* $rule:ident,)*) => {
         /// A rule that can be removed from the specification.

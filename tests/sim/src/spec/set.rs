@@ -9,7 +9,7 @@ use super::Id;
 pub struct Set(u8);
 
 impl Set {
-    pub(super) fn has(self, id: Id) -> bool {
+    pub(crate) fn has(self, id: Id) -> bool {
         self.0 >> id & 1 == 1
     }
 

@@ -1,41 +1,50 @@
 //! The state of one store, and how it changes. A method that returns `None` sends no reply.
 
 use super::set::Set;
-use super::{Id, Rule, Spec};
+use super::{Id, Rule, Rules};
 
 /// Names a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Version {
-    pub(super) generation: u8,
-    pub(super) revision: u8,
+pub(crate) struct Version {
+    pub(crate) generation: u8,
+    pub(crate) revision: u8,
 }
 
 impl Version {
-    pub(super) fn next(self) -> Self {
+    pub(crate) fn first(generation: u8) -> Self {
+        Self { generation, revision: 0 }
+    }
+
+    pub(crate) fn next(self) -> Self {
         Self { revision: self.revision + 1, ..self }
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Entry {
-    pub(super) version: Version,
-    pub(super) lease: Id,
+    pub(crate) version: Version,
+    pub(crate) lease: Id,
     /// The request ID, which also stands for the value.
-    pub(super) writer: Id,
+    pub(crate) writer: Id,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Ballot {
-    pub(super) epoch: u8,
-    pub(super) round: u8,
-    pub(super) seat: Id,
-    pub(super) opening: u8,
+pub(crate) struct Ballot {
+    pub(crate) epoch: u8,
+    pub(crate) round: u16,
+    pub(crate) seat: Id,
+    pub(crate) opening: u8,
 }
 
-pub(super) type Vote = (Ballot, Entry);
+pub(crate) type Vote = (Ballot, Entry);
+
+/// Phase 2a: the entry to propose, given the highest vote among a quorum's promises.
+pub(crate) fn adopt(rules: Rules, highest: Option<Vote>, own: Entry) -> Entry {
+    highest.filter(|_| rules.keeps(Rule::HighestAcceptedWins)).map_or(own, |(_, entry)| entry)
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) enum Mode {
+pub(crate) enum Mode {
     #[default]
     Voting,
     /// It accepts nothing more in this epoch, so that the next can have a floor.
@@ -46,7 +55,7 @@ pub(super) enum Mode {
 
 /// The part of a store that learning changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Row {
+pub(crate) struct Row {
     generation: u8,
     learned: Option<Entry>,
     promised: Option<Ballot>,
@@ -55,36 +64,35 @@ pub(super) struct Row {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Store {
-    pub(super) epoch: u8,
-    pub(super) mode: Mode,
+pub(crate) struct Store {
+    pub(crate) epoch: u8,
+    pub(crate) mode: Mode,
     /// The number of crashes so far.
-    pub(super) opening: u8,
+    pub(crate) opening: u8,
     /// The generation of a key without a row. So a row that is vacant at the floor is the same as none.
-    pub(super) floor: u8,
-    pub(super) generation: u8,
+    pub(crate) floor: u8,
+    pub(crate) generation: u8,
     /// The latest revision of that generation that it knows to be chosen.
-    pub(super) learned: Option<Entry>,
+    pub(crate) learned: Option<Entry>,
     /// The promise and the vote are for the [open register](Self::open).
-    promised: Option<Ballot>,
-    pub(super) vote: Option<Vote>,
+    pub(crate) promised: Option<Ballot>,
+    pub(crate) vote: Option<Vote>,
     /// Whether its seat has proposed in round 0 there. It is not durable.
-    pub(super) has_used_round_zero: bool,
+    pub(crate) has_used_round_zero: bool,
     /// The leases whose ends it has accepted.
-    pub(super) flags: Set,
+    pub(crate) flags: Set,
     /// The swaps that it knows to be chosen.
-    pub(super) receipts: Set,
+    pub(crate) receipts: Set,
     /// The highest version whose receipt it may have dropped.
-    pub(super) horizon: Option<Version>,
+    pub(crate) horizon: Option<Version>,
     /// What its disk still holds, if it has learned entries since and changed nothing else in the row.
-    pub(super) on_disk: Option<Row>,
+    pub(crate) on_disk: Option<Row>,
 }
 
 impl Store {
     /// The first register that it has not learned.
-    pub(super) fn open(&self) -> Version {
-        self.learned
-            .map_or(Version { generation: self.generation, revision: 0 }, |entry| entry.version.next())
+    pub(crate) fn open(&self) -> Version {
+        self.learned.map_or(Version::first(self.generation), |entry| entry.version.next())
     }
 
     fn reset(&mut self, generation: u8, learned: Option<Entry>) {
@@ -92,7 +100,7 @@ impl Store {
     }
 
     /// Records that the generations before this one are over.
-    pub(super) fn advance(&mut self, generation: u8) {
+    pub(crate) fn advance(&mut self, generation: u8) {
         if generation > self.generation {
             self.reset(generation.max(self.floor), None);
             self.on_disk = None;
@@ -100,18 +108,18 @@ impl Store {
     }
 
     /// Handles the generation that a query names.
-    pub(super) fn enter(&mut self, spec: &Spec, generation: u8) -> Option<()> {
+    pub(crate) fn enter(&mut self, rules: Rules, generation: u8) -> Option<()> {
         self.advance(generation);
-        (generation == self.generation || !spec.keeps(Rule::StaleGenerations)).then_some(())
+        (generation == self.generation || !rules.keeps(Rule::StaleGenerations)).then_some(())
     }
 
     /// Phase 1b. Returns the vote so far.
-    pub(super) fn promise(&mut self, spec: &Spec, version: Version, ballot: Ballot) -> Option<Option<Vote>> {
-        self.enter(spec, version.generation)?;
+    pub(crate) fn promise(&mut self, rules: Rules, version: Version, ballot: Ballot) -> Option<Option<Vote>> {
+        self.enter(rules, version.generation)?;
         let open = self.open().revision;
-        let may_skip = self.learned.is_some() && !spec.keeps(Rule::LearnBeforeNextVote);
+        let may_skip = self.learned.is_some() && !rules.keeps(Rule::LearnBeforeNextVote);
         let is_open = version.revision == open || version.revision > open && may_skip;
-        if !is_open || self.promised > Some(ballot) && spec.keeps(Rule::KeepPromises) {
+        if !is_open || self.promised > Some(ballot) && rules.keeps(Rule::KeepPromises) {
             return None;
         }
         (self.promised, self.on_disk) = (self.promised.max(Some(ballot)), None);
@@ -119,75 +127,75 @@ impl Store {
     }
 
     /// Phase 2b. Returns whether the vote is flagged.
-    pub(super) fn accept(&mut self, spec: &Spec, (ballot, entry): Vote) -> Option<bool> {
-        self.refuse_if_frozen(spec)?;
+    pub(crate) fn accept(&mut self, rules: Rules, (ballot, entry): Vote) -> Option<bool> {
+        self.refuse_if_frozen(rules)?;
         let is_flagged = self.flags.has(entry.lease);
-        if is_flagged && entry.version.revision > 0 && spec.keeps(Rule::NoVotesAfterAnEnd) {
+        if is_flagged && entry.version.revision > 0 && rules.keeps(Rule::NoVotesAfterAnEnd) {
             return None;
         }
-        self.promise(spec, entry.version, ballot)?;
+        self.promise(rules, entry.version, ballot)?;
         self.vote = Some((ballot, entry));
         Some(is_flagged)
     }
 
     /// All proposals for an end register are the same, so it needs no ballots.
-    pub(super) fn accept_end(&mut self, spec: &Spec, lease: Id) -> Option<()> {
-        self.refuse_if_frozen(spec)?;
+    pub(crate) fn accept_end(&mut self, rules: Rules, lease: Id) -> Option<()> {
+        self.refuse_if_frozen(rules)?;
         self.flags.insert(lease);
         Some(())
     }
 
-    fn refuse_if_frozen(&self, spec: &Spec) -> Option<()> {
-        (self.mode != Mode::Frozen || !spec.keeps(Rule::BoundSeatsAreSilent)).then_some(())
+    fn refuse_if_frozen(&self, rules: Rules) -> Option<()> {
+        (self.mode != Mode::Frozen || !rules.keeps(Rule::BoundSeatsAreSilent)).then_some(())
     }
 
     /// Whether its seat may propose in round 0, if it is the home seat.
-    pub(super) fn may_use_round_zero(&self, spec: &Spec) -> bool {
-        (self.promised.is_none() && !self.has_used_round_zero || !spec.keeps(Rule::HomeOnce))
-            && (self.opening == 0 || !spec.keeps(Rule::FenceBeforeRoundZero))
+    pub(crate) fn may_use_round_zero(&self, rules: Rules) -> bool {
+        (self.promised.is_none() && !self.has_used_round_zero || !rules.keeps(Rule::HomeOnce))
+            && (self.opening == 0 || !rules.keeps(Rule::FenceBeforeRoundZero))
     }
 
     /// Records a chosen entry. It may skip revisions, and then lacks their receipts.
-    pub(super) fn learn(&mut self, spec: &Spec, entry: Entry) {
+    pub(crate) fn learn(&mut self, rules: Rules, entry: Entry) {
         if entry.version >= self.open() {
             self.reset(entry.version.generation, Some(entry));
-            if entry.version.revision > 0 && spec.keeps(Rule::KeepReceipts) {
+            if entry.version.revision > 0 && rules.keeps(Rule::KeepReceipts) {
                 self.receipts.insert(entry.writer);
             }
         }
     }
 
     /// Learns an entry without writing that yet.
-    pub(super) fn learn_lazily(&mut self, spec: &Spec, entry: Entry) {
+    pub(crate) fn learn_lazily(&mut self, rules: Rules, entry: Entry) {
         let Self { generation, learned, promised, vote, receipts, .. } = *self;
         self.on_disk.get_or_insert(Row { generation, learned, promised, vote, receipts });
-        self.learn(spec, entry);
+        self.learn(rules, entry);
     }
 
     /// Drops the receipt of an entry.
-    pub(super) fn expire(&mut self, spec: &Spec, entry: Entry) {
+    pub(crate) fn expire(&mut self, rules: Rules, entry: Entry) {
         self.on_disk = None;
         self.receipts.remove(entry.writer);
-        if spec.keeps(Rule::ReceiptsLeaveAHorizon) {
+        if rules.keeps(Rule::ReceiptsLeaveAHorizon) {
             self.horizon = self.horizon.max(Some(entry.version));
         }
     }
 
     /// Whether it has a vacant row that it may drop. At the floor that changes nothing, so it is not a step.
-    pub(super) fn may_forget(&self, spec: &Spec) -> bool {
-        self.learned.is_none() && self.promised.is_none() && !spec.keeps(Rule::ForgetAtFloor)
+    pub(crate) fn may_forget(&self, rules: Rules) -> bool {
+        self.learned.is_none() && self.promised.is_none() && !rules.keeps(Rule::ForgetAtFloor)
     }
 
-    pub(super) fn forget(&mut self) {
+    pub(crate) fn forget(&mut self) {
         self.generation = self.floor;
     }
 
-    pub(super) fn crash(&mut self, spec: &Spec) {
+    pub(crate) fn crash(&mut self, rules: Rules) {
         (self.opening, self.has_used_round_zero) = (self.opening + 1, false);
         if let Some(Row { generation, learned, promised, vote, receipts }) = self.on_disk.take() {
             *self = Self { generation, learned, promised, vote, receipts, ..*self };
         }
-        match spec.without {
+        match rules.without {
             Some(Rule::PersistPromises) => self.promised = self.vote.map(|(ballot, _)| ballot),
             Some(Rule::PersistBeforeAnswer) => self.vote = None,
             Some(Rule::PersistEnds) => self.flags = Set::default(),
@@ -196,38 +204,38 @@ impl Store {
         }
     }
 
-    pub(super) fn catch_up(&mut self, spec: &Spec, source: &Self) {
+    pub(crate) fn catch_up(&mut self, rules: Rules, source: &Self) {
         match source.learned {
-            Some(entry) if spec.keeps(Rule::TakeOverLearned) => self.learn(spec, entry),
+            Some(entry) if rules.keeps(Rule::TakeOverLearned) => self.learn(rules, entry),
             None if source.generation > source.floor => self.advance(source.generation),
             _ => {}
         }
-        if spec.keeps(Rule::CatchUpWithEnds) {
+        if rules.keeps(Rule::CatchUpWithEnds) {
             self.flags.merge(source.flags);
         }
-        if spec.keeps(Rule::CatchUpWithReceipts) {
+        if rules.keeps(Rule::CatchUpWithReceipts) {
             self.receipts.merge(source.receipts);
         }
-        if spec.keeps(Rule::CatchUpWithHorizons) {
+        if rules.keeps(Rule::CatchUpWithHorizons) {
             self.horizon = self.horizon.max(source.horizon);
         }
     }
 
-    pub(super) fn freeze(&mut self) {
+    pub(crate) fn freeze(&mut self) {
         (self.mode, self.on_disk) = (Mode::Frozen, None);
     }
 
-    pub(super) fn seal(&mut self, epoch: u8) {
+    pub(crate) fn seal(&mut self, epoch: u8) {
         (self.epoch, self.mode, self.has_used_round_zero) = (epoch, Mode::Sealed, false);
         self.on_disk = None;
     }
 
     /// The state transfer, which is phase 1 for every register. Afterwards it votes in its epoch.
-    pub(super) fn take_over(&mut self, spec: &Spec, sources: &[Self]) {
-        sources.iter().for_each(|source| self.catch_up(spec, source));
+    pub(crate) fn take_over(&mut self, rules: Rules, sources: &[Self], floor: u8) {
+        sources.iter().for_each(|source| self.catch_up(rules, source));
         let is_transferred = |(_, entry): &Vote| match entry.version.revision {
-            0 => spec.keeps(Rule::TakeOverUndecided),
-            _ => spec.keeps(Rule::RevisionVotesAreUndecided),
+            0 => rules.keeps(Rule::TakeOverUndecided),
+            _ => rules.keeps(Rule::RevisionVotesAreUndecided),
         };
         for vote @ (ballot, entry) in sources.iter().filter_map(|source| source.vote).filter(is_transferred) {
             self.advance(entry.version.generation);
@@ -235,11 +243,10 @@ impl Store {
                 (self.vote, self.promised) = (Some(vote), self.promised.max(Some(ballot)));
             }
         }
-        let first = if spec.keeps(Rule::FloorNeverFalls) { 0 } else { self.epoch };
-        self.floor = (first..=self.epoch).map(|epoch| spec.roster(epoch).floor).fold(self.floor, u8::max);
+        self.floor = self.floor.max(floor);
         let stays = match self.learned {
-            Some(_) => spec.keeps(Rule::KeepEntriesInForce),
-            None => self.vote.is_some() && !spec.keeps(Rule::RaiseToFloor),
+            Some(_) => rules.keeps(Rule::KeepEntriesInForce),
+            None => self.vote.is_some() && !rules.keeps(Rule::RaiseToFloor),
         };
         if !stays {
             self.advance(self.floor);

@@ -25,6 +25,8 @@ pub enum Step {
     Propose { call: Id },
     /// A seat sends Read.
     Read { call: Id },
+    /// A seat reports a vacancy to a get whose earlier read found a generation that is now over.
+    FindVacancy { call: Id },
     /// A seat sends the Read of an inquiry.
     Inquire { call: Id },
     /// A store receives the query of a call, and its seat receives the reply.
@@ -59,7 +61,7 @@ impl World {
         if spec.bounds.has_entry {
             let entry =
                 Entry { version: Version { generation: 0, revision: 0 }, lease: FIRST, writer: FIRST };
-            spec.roster(0).stores.iter().for_each(|id| stores[usize::from(*id)].learn(spec, entry));
+            spec.roster(0).stores.iter().for_each(|id| stores[usize::from(*id)].learn(spec.rules(), entry));
             history.chosen.push(entry);
             history.timely.insert(FIRST);
             history.learned.insert(FIRST);
@@ -90,6 +92,7 @@ impl World {
             if epoch.is_none_or(|epoch| epoch == seat.epoch) && self.voters(spec, seat.epoch).has(id) {
                 steps.extend(request.may_propose(spec, call, seat).then_some(Step::Propose { call }));
                 steps.extend(request.may_read(spec, call).then_some(Step::Read { call }));
+                steps.extend(request.vacancy(call, seat).map(|_| Step::FindVacancy { call }));
                 steps.extend(request.may_inquire(seat).then_some(Step::Inquire { call }));
             }
             let awaited =
@@ -121,7 +124,7 @@ impl World {
         let ended = if spec.keeps(Rule::FinishEnds) { self.history.ended } else { state.flags };
         match state.learned {
             Some(entry) if ended.has(entry.lease) => steps.push(Step::Vacate { store }),
-            None if state.may_forget(spec) => steps.push(Step::Forget { store }),
+            None if state.may_forget(spec.rules()) => steps.push(Step::Forget { store }),
             _ => {}
         }
         steps.extend(state.on_disk.map(|_| Step::Write { store }));
@@ -179,9 +182,9 @@ impl World {
     fn learn(&mut self, spec: &Spec, store: Id, entry: Entry) {
         // Both conditions only save states.
         if self.may_crash(spec, store) {
-            self.stores[usize::from(store)].learn_lazily(spec, entry);
+            self.stores[usize::from(store)].learn_lazily(spec.rules(), entry);
         } else {
-            self.stores[usize::from(store)].learn(spec, entry);
+            self.stores[usize::from(store)].learn(spec.rules(), entry);
         }
         if spec.has_inquiries() {
             self.history.learned.insert(entry.writer);
@@ -216,6 +219,10 @@ impl World {
                 requests[usize::from(call)].propose(spec, call, &mut stores[seat(call)], history);
             }
             Step::Read { call } => requests[usize::from(call)].read(&stores[seat(call)], history),
+            Step::FindVacancy { call } => {
+                let request = &mut requests[usize::from(call)];
+                request.answer(spec, call, request.vacancy(call, &stores[seat(call)])?, history);
+            }
             Step::Inquire { call } => requests[usize::from(call)].inquire(&stores[seat(call)])?,
             Step::Deliver { call, store } => {
                 let acceptor = (store, &mut stores[usize::from(store)]);
@@ -234,16 +241,16 @@ impl World {
                 store.advance(store.generation + 1);
             }
             Step::Forget { store } => stores[usize::from(store)].forget(),
-            Step::ExpireReceipt { store, entry } => stores[usize::from(store)].expire(spec, entry),
+            Step::ExpireReceipt { store, entry } => stores[usize::from(store)].expire(spec.rules(), entry),
             Step::Crash { store } => {
-                stores[usize::from(store)].crash(spec);
+                stores[usize::from(store)].crash(spec.rules());
                 requests.iter_mut().filter_map(Request::witnesses).for_each(|all| all.remove(store));
             }
             Step::Freeze { quorum } => {
                 for id in quorum.iter() {
                     let store = &mut stores[usize::from(id)];
                     if spec.keeps(Rule::CatchUpBeforeFreeze) {
-                        states(quorum).for_each(|source| store.catch_up(spec, &source));
+                        states(quorum).for_each(|source| store.catch_up(spec.rules(), &source));
                     }
                     store.freeze();
                 }
@@ -251,7 +258,8 @@ impl World {
             }
             Step::Seal { store, epoch } => next.seal(spec, store, epoch),
             Step::TakeOver { store, sources } => {
-                stores[usize::from(store)].take_over(spec, &states(sources).collect::<Vec<_>>());
+                let (store, sources) = (&mut stores[usize::from(store)], states(sources).collect::<Vec<_>>());
+                store.take_over(spec.rules(), &sources, spec.floor(store.epoch));
             }
         }
         Some(next)
