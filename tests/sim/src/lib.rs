@@ -5,8 +5,10 @@
 //! | [`sim`] | whole clusters under seeded faults |
 //! | [`model`] | every order of events in small worlds of real replicas |
 //! | [`spec`] | an abstract model of the protocol |
+//! | [`replay`] | simulated runs, checked against that model |
 
 pub mod model;
 mod previous;
+pub mod replay;
 pub mod sim;
 pub mod spec;

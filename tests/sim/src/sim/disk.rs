@@ -67,6 +67,16 @@ impl Disk {
         self.sealed.contains(&epoch) || epoch < self.voted_in
     }
 
+    /// Whether its store is frozen in the last epoch in which it has had a vote.
+    pub fn is_frozen(&self) -> bool {
+        self.frozen.contains(&self.voted_in)
+    }
+
+    /// The latest epoch whose roster the store has learned.
+    pub fn newest_epoch(&self) -> Epoch {
+        self.sealed.last().map_or(self.voted_in, |before| self.voted_in.max(before.next()))
+    }
+
     /// The generation below which no key is vacant for this store.
     pub fn floor(&self) -> Generation {
         self.floor_in(self.voted_in)

@@ -21,6 +21,7 @@
 //! | [`rates`] | how latency, shares and hedging are judged |
 //! | [`paths`] | which rare paths were taken |
 //! | [`oracle`] | what must never happen |
+//! | `trace` | what is recorded for the [replay](crate::replay) |
 
 pub mod api;
 mod cache;
@@ -34,13 +35,15 @@ pub mod rooms;
 pub mod stall;
 mod steady;
 mod times;
+pub(crate) mod trace;
 mod world;
 
-use std::panic::catch_unwind;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use paxoskv_core::{Rule, Rules};
 
 use plan::Plan;
+use trace::Trace;
 use world::World;
 
 /// Counts the heap of each thread. Schedules of [steady load](plan::STEADY) need it as the global allocator.
@@ -78,7 +81,7 @@ pub fn run(seed: u64, rules: Rules) -> Result<Report, String> {
 /// # Errors
 /// As [`run`].
 pub fn run_traced(seed: u64, rules: Rules, trace: bool) -> Result<Report, String> {
-    let plan = (!(plan::API..plan::SWAPS).contains(&seed) && seed < plan::STEADY).then(|| Plan::new(seed));
+    let plan = plan_of_replicas(seed);
     let result = catch_unwind(|| match plan.clone() {
         Some(plan) => {
             let mut world = World::new(plan, rules);
@@ -94,6 +97,21 @@ pub fn run_traced(seed: u64, rules: Rules, trace: bool) -> Result<Report, String
     });
     let plan = || plan.as_ref().map(|plan| format!("\nplan: {plan:?}")).unwrap_or_default();
     result.map_err(|what| format!("seed {seed}: {what}{}", plan()))
+}
+
+/// `None` for a run of whole nodes.
+fn plan_of_replicas(seed: u64) -> Option<Plan> {
+    (!(plan::API..plan::SWAPS).contains(&seed) && seed < plan::STEADY).then(|| Plan::new(seed))
+}
+
+/// Runs one seed of one cluster's replicas, and returns what was seen until it ended or failed.
+pub(crate) fn record(seed: u64, rules: Rules) -> Option<Trace> {
+    let mut world = World::new(plan_of_replicas(seed).filter(|plan| !plan.double_seat)?, rules);
+    world.recording = Some(Trace::default());
+    catch_unwind(AssertUnwindSafe(|| world.run())).ok();
+    let mut trace = world.recording?;
+    (trace.rosters, trace.stores) = (world.oracle.rosters(&world.disks), world.disks.len());
+    Some(trace)
 }
 
 /// All rules but the one of that name.

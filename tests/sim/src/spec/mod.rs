@@ -24,7 +24,8 @@
 //! * An entry has one lease, and a swap has a lane of its own.
 //!
 //! It leaves out fences (a restarted seat never uses round 0), retried puts, tombstones, combined swaps, retired pages,
-//! the horizon of compacted keys, recalls, the win of a put that was erased, and whatever only delays a request.
+//! the horizon of compacted keys, forwarding, recalls, and whatever only delays a request. Of inquiries it leaves out
+//! the win of an erased put, and that the core keeps their replies when it repeats them.
 
 pub mod bounds;
 mod inquiry;

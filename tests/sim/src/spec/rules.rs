@@ -85,7 +85,7 @@ rules! {
     NoVotesAfterAnEnd,
     /// A swap has lost only if no seat at all has its receipt.
     InquiriesAskAllSeats,
-    /// Those must be the seats of its first try, and none may have restarted.
+    /// An inquiry counts only the seats of the swap's first try, and none that has restarted since.
     InquiriesEndWithTerm,
     /// A store that replies has left the swap's generation, so it can no longer learn the swap.
     InquiriesCloseTheRegister,

@@ -22,6 +22,7 @@ use paxoskv_core::{Ballot, Bootstrap, ClusterId, Epoch, KeyId, Lease, Opening, R
 
 use super::disk::{Disk, ended_page, is_bootstrap};
 pub use ledger::{Choice, Ledger};
+pub(crate) use rosters::Roster;
 
 /// A Prepare, Accept or Read that a store has sent.
 #[derive(Clone)]
@@ -77,6 +78,11 @@ impl Oracle {
     /// The choices of all clusters.
     pub fn ledgers(&self) -> impl Iterator<Item = (ClusterId, &Ledger)> {
         self.ledgers.iter().map(|(cluster_id, ledger)| (*cluster_id, ledger))
+    }
+
+    /// The rosters of the only cluster, by epoch.
+    pub(crate) fn rosters(&self, disks: &[Disk]) -> Vec<Roster> {
+        self.ledgers.values().next().map(|ledger| ledger.rosters.by_disks(disks)).unwrap_or_default()
     }
 
     /// The number of choices in all clusters.

@@ -27,6 +27,13 @@ impl Members {
     }
 }
 
+/// The roster of one epoch, with each store named by the number of its disk.
+pub(crate) struct Roster {
+    pub(crate) stores: Vec<usize>,
+    pub(crate) quorum: usize,
+    pub(crate) floor: Generation,
+}
+
 /// All rosters of a cluster, indexed by epoch.
 pub(super) struct Rosters(Vec<Members>);
 
@@ -43,6 +50,15 @@ impl Rosters {
     /// The latest first.
     pub(super) fn all(&self) -> impl Iterator<Item = (Epoch, &Members)> {
         self.0.iter().enumerate().rev().map(|(epoch, members)| (Epoch(epoch as u64), members))
+    }
+
+    pub(super) fn by_disks(&self, disks: &[Disk]) -> Vec<Roster> {
+        let roster = |members: &Members| Roster {
+            stores: (0..disks.len()).filter(|disk| members.seat_of(&disks[*disk]).is_some()).collect(),
+            quorum: members.quorum(),
+            floor: members.floor,
+        };
+        self.0.iter().map(roster).collect()
     }
 
     pub(super) fn is_floor(&self, generation: Generation) -> bool {

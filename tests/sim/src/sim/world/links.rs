@@ -77,10 +77,16 @@ impl World {
         let mut messages = read_frame(&frame).map_err(|e| format!("a node sent a malformed frame: {e}"))?;
         if let Some(disk) = self.hosts[from].disk {
             let (opening, to) = (self.hosts[from].opening, to.and_then(|to| self.hosts[to].disk));
+            let route = Route { from: disk, opening, to };
             for message in &messages {
+                self.recording.iter_mut().for_each(|trace| trace.record_sent(self.now, route, message));
                 self.record_path(disk, message);
                 self.check_floor(disk, message)?;
-                self.oracle.record_sent(&self.disks, Route { from: disk, opening, to }, message)?;
+                let checked = self.oracle.record_sent(&self.disks, route, message);
+                // The replay has to see what follows, in order to object by itself.
+                if self.recording.is_none() {
+                    checked?;
+                }
                 self.is_aimed_at |=
                     self.plan.swarm.aimed_crash.is_some_and(|aim| aim.0 == Class::of(message));
             }

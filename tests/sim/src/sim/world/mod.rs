@@ -31,6 +31,7 @@ use super::oracle::Oracle;
 use super::paths::Taken;
 use super::plan::Plan;
 use super::quiet::Activity;
+use super::trace::{self, Trace};
 use backups::Backups;
 use history::{Clients, LOCK};
 use links::{Held, Link};
@@ -156,6 +157,8 @@ pub(super) struct World {
     change: Option<Change>,
     /// Whether to print what happens.
     pub(super) trace: bool,
+    /// Present if the run is to be replayed.
+    pub(super) recording: Option<Trace>,
     /// The host whose frame is being handled.
     sender: Option<usize>,
     /// Whether the current input has made its node hedge.
@@ -196,6 +199,7 @@ impl World {
             quiet_at: 0,
             is_aimed_at: false,
             trace: false,
+            recording: None,
             sender: None,
             has_hedged: false,
             digest: 0,
@@ -395,6 +399,9 @@ impl World {
         if self.trace {
             self.print(host, &input);
         }
+        if let (Some(recording), Input::Call { call, op, .. }) = (&mut self.recording, &input) {
+            recording.push(self.now, trace::Event::Called { call: *call, op: op.clone() });
+        }
         self.sender = match &input {
             Input::Frame { link, .. } => self.other_end(host, *link),
             _ => None,
@@ -427,6 +434,9 @@ impl World {
     }
 
     fn output(&mut self, host: usize, output: Output) -> Result<(), String> {
+        if let (Some(recording), Output::Reply { call, outcome }) = (&mut self.recording, &output) {
+            recording.push(self.now, trace::Event::Answered { call: *call, outcome: outcome.clone() });
+        }
         match output {
             Output::Persist(batch) => {
                 self.persist(host, batch);

@@ -5,6 +5,7 @@ use paxoskv_core::storage::{Batch, StorageError};
 use paxoskv_core::wire::Message;
 
 use super::{Event, Host, World};
+use crate::sim::trace;
 use paxoskv_support::dice::Stream;
 
 /// A batch on its way to the disk, and the seat's replies to itself that wait for it.
@@ -65,7 +66,13 @@ impl World {
             return Ok(Err(StorageError::TakenOver { found, expected: batch.opening }));
         }
         let choices = self.oracle.choices();
-        self.oracle.write(&mut self.disks, disk, batch, own_replies)?;
+        let opening = batch.opening;
+        let seen = self.recording.as_ref().map(|_| trace::Write::new(disk, &batch, &own_replies));
+        let checked = self.oracle.write(&mut self.disks, disk, batch, own_replies);
+        if let Some((recording, seen)) = self.recording.as_mut().zip(seen) {
+            recording.record_write(self.now, seen, opening, &self.disks[disk]);
+        }
+        checked?;
         if self.oracle.choices() > choices {
             self.check_receipts()?;
         }
