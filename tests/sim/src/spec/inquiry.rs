@@ -1,9 +1,8 @@
 //! Inquiries: the outcome of a write whose generation has ended before its seat learned it.
 
-use super::request::Outcome;
 use super::set::Set;
 use super::store::{Entry, Store};
-use super::{Id, Roster, Rule, Spec};
+use super::{Id, Outcome, Roster, Rule, Spec};
 
 /// The first try of a write that has left its seat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -107,6 +107,17 @@ enum Op {
     End(Id),
 }
 
+/// What the client of a write is told.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Outcome {
+    Won,
+    Lost,
+    /// Reported as a loss. The swap may be chosen, but no store ever learns it, so no client reads it.
+    Void,
+    /// A timeout, Forgotten or `LeaseEnded`.
+    Unknown,
+}
+
 /// The model within some bounds, with at most one rule removed.
 #[derive(Clone, Copy)]
 pub struct Spec {

@@ -2,10 +2,10 @@
 
 use stateright::Property;
 
-use super::Spec;
-use super::request::{Answer, History, Outcome};
+use super::request::{Answer, History};
 use super::store::{Entry, Mode, Store};
 use super::world::World;
+use super::{Outcome, Spec};
 
 pub(super) fn safety() -> [Property<Spec>; 5] {
     [

@@ -4,7 +4,7 @@ use super::inquiry::{Inquiry, Sent};
 use super::read::{ReadReply, is_recent, was_vacant};
 use super::set::Set;
 use super::store::{Ballot, Entry, Store, Version, Vote, adopt};
-use super::{Id, Op, Rule, Spec};
+use super::{Id, Op, Outcome, Rule, Spec};
 
 /// What has happened, whether or not any store knows it. Only the properties depend on the fields after `round`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -50,16 +50,6 @@ pub(super) struct Answer {
     pub(super) outcome: Option<Outcome>,
     /// The read that it rests on, with the entry in force. `None` if it rests on votes or an inquiry.
     pub(super) read: Option<(Read, Option<Entry>)>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Outcome {
-    Won,
-    Lost,
-    /// Reported as a loss. The swap may be chosen, but no store ever learns it, so no client reads it.
-    Void,
-    /// A timeout, Forgotten or `LeaseEnded`.
-    Unknown,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
