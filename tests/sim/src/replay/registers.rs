@@ -156,6 +156,8 @@ impl<'a> Replay<'a> {
             Message::DecidedRevision { revision, ballot, .. } => {
                 self.check_decided(register.generation, revision, ballot)
             }
+            // Its register can be a generation that the key has skipped.
+            Message::Stale { generation, .. } => self.check_begun(small(generation.0)?),
             _ => self.check_begun(small(register.generation.0)?),
         }
     }
