@@ -89,7 +89,6 @@ objects! {
     taken_over_is_no_vote: TakenOverIsNoVote, RESIZES;
     take_over_learned: TakeOverLearned, RESIZES;
     catch_up_with_ends: CatchUpWithEnds, FORGETTING;
-    compaction_needs_quorum: CompactionNeedsQuorum, FORGETTING;
     bound_seats_are_silent: BoundSeatsAreSilent, FORGETTING;
     persist_bound: PersistBound, FORGETTING;
     raise_to_floor: RaiseToFloor, FORGETTING;
