@@ -111,7 +111,7 @@ impl World {
     }
 
     fn background_steps(&self, spec: &Spec, (store, state): (Id, &Store), steps: &mut Vec<Step>) {
-        // Who learns first matters only to inquiries.
+        // Only inquiries depend on which store is the first to learn an entry.
         let counts_votes = self.history.seats.has(store) || !spec.has_inquiries();
         for &entry in &self.history.chosen {
             if entry.version >= state.open() && (counts_votes || self.history.learned.has(entry.writer)) {
