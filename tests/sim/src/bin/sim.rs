@@ -44,6 +44,9 @@ struct Args {
     /// Continue after a schedule has failed.
     #[arg(long)]
     keep_going: bool,
+    /// Print each schedule's digest. A change that only restructures the core leaves them all as they are.
+    #[arg(long, conflicts_with = "seed")]
+    digests: bool,
     /// Disable this rule, as a mutation test does.
     #[arg(long)]
     broken: Option<String>,
@@ -98,6 +101,9 @@ fn many(args: &Args, rules: Rules) -> ExitCode {
                     }
                     match sim::run(seed(n), rules) {
                         Ok(report) => {
+                            if args.digests {
+                                println!("digest {:016x} of schedule {n}", report.digest);
+                            }
                             operations.fetch_add(report.operations as u64, Ordering::Relaxed);
                             *paths.lock().unwrap_or_else(PoisonError::into_inner) |= report.paths;
                             let mut sample = sample.lock().unwrap_or_else(PoisonError::into_inner);
