@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::replica::Replica;
+use crate::replica::runtime::Measured;
 use crate::types::Seat;
 use crate::wire::Message;
 
@@ -27,10 +28,10 @@ impl Replica {
         }
     }
 
-    /// A node without a vote needs only one working seat, so it measures the fastest.
     pub(super) fn record_echo(&mut self, number: u64, seat: Seat) {
         let electorate = self.peers.electorate();
-        let needed = if electorate.may_vote() { electorate.quorum() } else { 1 };
-        self.cx.pace.record(self.cx.now, number, seat, needed);
+        let measured =
+            if electorate.may_vote() { Measured::Quorum(electorate.quorum()) } else { Measured::FastestSeat };
+        self.cx.pace.record(self.cx.now, number, seat, measured);
     }
 }

@@ -20,7 +20,7 @@ pub(crate) use io::Liveness;
 pub use io::{Input, Output, Setup};
 pub(crate) use lists::take_list;
 pub(crate) use outbox::{FRAME, LONG_MESSAGE, MAX_WAITING, Outbox, slow_link_time};
-pub(crate) use pace::{FIRST_ECHO, Pace};
+pub(crate) use pace::{FIRST_ECHO, Measured, Pace};
 #[cfg(all(test, not(target_family = "wasm")))]
 pub(crate) use page::PAGE_BYTES;
 pub(crate) use page::{Page, leases_per_query};

@@ -61,6 +61,15 @@ pub(crate) struct Pace {
     has_waited: bool,
 }
 
+/// Whose acknowledgements answer an echo.
+#[derive(Clone, Copy)]
+pub(crate) enum Measured {
+    /// This many seats.
+    Quorum(usize),
+    /// Any seat, because a node without a vote needs only one that works.
+    FastestSeat,
+}
+
 #[derive(Clone)]
 struct Echo {
     number: u64,
@@ -122,17 +131,17 @@ impl Pace {
         self.pending.iter_mut().for_each(|echo| echo.sent = echo.sent.saturating_add(pause));
     }
 
-    /// Records a seat's acknowledgement. The echo is answered once it has `needed` of them.
-    pub(crate) fn record(&mut self, now: Duration, number: u64, seat: Seat, needed: usize) {
+    /// Records a seat's acknowledgement.
+    pub(crate) fn record(&mut self, now: Duration, number: u64, seat: Seat, measured: Measured) {
         let Some(index) = self.pending.iter().position(|echo| echo.number == number) else { return };
         let echo = &mut self.pending[index];
         echo.seats.insert(seat);
-        if echo.seats.count() < needed {
+        if matches!(measured, Measured::Quorum(size) if echo.seats.count() < size) {
             return;
         }
         let took = now.saturating_sub(echo.sent);
         // A single seat can be idle while the others are writing.
-        let is_prompt = needed > 1 && took < MIN_INTERVAL.min(self.peak / 8);
+        let is_prompt = matches!(measured, Measured::Quorum(_)) && took < MIN_INTERVAL.min(self.peak / 8);
         self.prompt = if is_prompt { self.prompt + 1 } else { 0 };
         if took >= self.peak || self.prompt >= RECOVERED_AFTER || now >= self.peak_until {
             (self.peak, self.peak_until) = (took, now.saturating_add(took.saturating_mul(4).min(MAX_HOLD)));
@@ -155,7 +164,7 @@ mod tests {
     }
 
     fn answer(pace: &mut Pace, at: u64, number: u64, seats: u8) {
-        Seat::all(seats).for_each(|seat| pace.record(ms(at), number, seat, 2));
+        Seat::all(seats).for_each(|seat| pace.record(ms(at), number, seat, Measured::Quorum(2)));
     }
 
     #[test]
@@ -191,6 +200,18 @@ mod tests {
                 answer(&mut pace, at + 1, number, if is_answered { 2 } else { 1 });
             }
             assert_eq!((echoes, pace.peak()), (expected, ms(0)));
+        }
+    }
+
+    #[test]
+    fn prompt_replies_of_a_quorum_outdate_a_slow_one() {
+        for (measured, expected) in [(Measured::Quorum(1), 1), (Measured::FastestSeat, 1_500)] {
+            let mut pace = Pace::default();
+            for (sent, took) in [(250, 1_500), (2_000, 1), (2_250, 1), (2_500, 1)] {
+                let number = send(&mut pace, sent);
+                pace.record(ms(sent + took), number, Seat::new(1).unwrap(), measured);
+            }
+            assert_eq!(pace.peak(), ms(expected));
         }
     }
 
