@@ -49,8 +49,6 @@ super::group::group! { $ swaps:
     receipts_after_next: ReceiptsAfterNext,
     /// A seat can tell the first try of a swap from a retry and from a repeated frame.
     retries_are_marked: RetriesAreMarked,
-    /// A hedged swap of a future version returns to the seats that it left. Otherwise a brief delay makes it time out.
-    recall_hedged_swaps: RecallHedgedSwaps,
     /// A vote for a revision counts as undecided in fences, pauses and state transfers.
     revision_votes_are_undecided: RevisionVotesAreUndecided,
     /// A seat that catches up compares revisions.

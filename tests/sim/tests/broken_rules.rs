@@ -126,7 +126,6 @@ const BY_STEPS: &[&str] = &[
     "report_isolation",
     "report_stalled_quorum",
     "hedges_are_limited",
-    "recall_hedged_swaps",
     "retries_are_spread",
     "sleep_lengthens_no_timeout",
     "retries_have_a_window",

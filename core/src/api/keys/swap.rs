@@ -22,7 +22,7 @@ impl Cluster {
     /// the result has the current value and version. The entry keeps its generation and its leases.
     ///
     /// The node retries by itself, also at other seats, and the swap takes effect at most once. Without a timeout the
-    /// result is exact, unless the entry ends meanwhile, or a seat fails while the key has yet to reach the version.
+    /// result is exact, unless the entry ends meanwhile, or a seat is slow while the key has yet to reach the version.
     /// It is also unknown if the node has to retry, and the version was replaced longer ago than
     /// [`keep_names_for`](crate::Settings::keep_names_for).
     ///

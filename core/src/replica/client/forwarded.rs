@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::recall::Recall;
 use super::routing::{is_hedgeable, seat_timeout, writes_revision};
 use crate::replica::runtime::Context;
 use crate::transport::LinkId;
@@ -48,7 +47,6 @@ pub(super) struct Call {
     pub(super) asleep: Duration,
     /// The number of slow seats that it has left.
     pub(super) hedges: usize,
-    pub(super) recall: Recall,
     /// How often a put's generation was over when it arrived.
     pub(super) moves: u8,
     /// The number of the first request for a put that named no generation, although its loss would be reported.
@@ -75,7 +73,6 @@ impl Call {
             created: cx.now,
             asleep: Duration::ZERO,
             hedges: 0,
-            recall: Recall::default(),
             moves: 0,
             unbound: None,
         }

@@ -18,7 +18,6 @@ mod checks;
 mod clock;
 mod forwarded;
 mod listing;
-mod recall;
 mod remote;
 mod requests;
 mod routing;

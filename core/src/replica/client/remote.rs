@@ -190,7 +190,7 @@ impl Remote {
             let has_failed = call.timeouts > 0 || call.refused > 0;
             call.next_seat = best_seat(cx, electorate.claimant_links(), call.next_seat, &call.op, has_failed);
         }
-        let link = match call.recall.target.take().or(self.backup.filter(has_backup).map(|(_, link)| link)) {
+        let link = match self.backup.filter(has_backup).map(|(_, link)| link) {
             Some(link) => link,
             None if uses_first_link => first,
             None => seats[call.next_seat % seats.len()].1,
@@ -219,7 +219,7 @@ impl Remote {
         cx.timers.set(cx.after(timeout), Timer::TryAnotherSeat(id));
         // The seat times out slightly before this node does, so that it can report the reason.
         let patience = left.map(|left| left.saturating_sub((left / 10).min(Duration::from_millis(200))));
-        let patience = patience.filter(|_| !call.recall.has_begun).map(millis);
+        let patience = patience.map(millis);
         let mut op = call.next_try(cx);
         call.unbind_if_outrun(&mut op);
         cx.outbox.send(&[link], &Message::Request { number, op, patience });
@@ -288,17 +288,11 @@ impl Remote {
                 && let Some(link) = call.link.filter(|link| cx.probes.is_slow(*link))
                 && is_hedgeable(cx, &call.op, call.since)
                 && (call.hedges + 1 < seats.len() || !cx.rules.hedges_are_limited())
-                && !call.recall.has_begun
                 && call.unbound.is_none()
             {
-                let sent = call.sent;
                 call.hedges += 1;
                 cx.counters.hedged += 1;
                 self.send_to_next_seat(cx, electorate, id);
-                // A recall counts requests, and the window may have delayed this one.
-                if let Some(call) = self.calls.get_mut(&id).filter(|call| call.sent > sent) {
-                    call.recall.record_hedge(&call.op, link);
-                }
             }
         }
     }
@@ -388,10 +382,6 @@ impl Remote {
             }
         }
         if call.link == Some(link) {
-            let links = electorate.claimant_links();
-            if cx.rules.recall_hedged_swaps() && call.recall.continues(&outcome, &mut call.sent, links) {
-                return self.send(cx, electorate, id);
-            }
             if let Outcome::Backup { number, .. } = &outcome {
                 self.backup = Some((*number, link));
             }

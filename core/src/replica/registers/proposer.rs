@@ -143,7 +143,7 @@ impl ProposerHandler<'_> {
                 let refused = attempt.pending.remove(index);
                 let may_win = refused.swap().is_some_and(|swap| swap.fate != Fate::Untried);
                 let error = match may_win && self.cx.rules.full_means_no_effect() {
-                    // The handle reports this as a timeout. A recall would take a real one to mean "never proposed".
+                    // The handle reports this as a timeout. Version 10 takes a real one to mean "never proposed".
                     true => {
                         Error::NoQuorum { connected: 0, quorum: 0, cluster_size: 0, effect: Effect::Unknown }
                     }

@@ -24,7 +24,7 @@
 //! * An entry has one lease, and a swap has a lane of its own.
 //!
 //! It leaves out fences (a restarted seat never uses round 0), retried puts, tombstones, combined swaps, retired pages,
-//! the horizon of compacted keys, forwarding, recalls, and whatever only delays a request. Of inquiries it leaves out
+//! the horizon of compacted keys, forwarding, and whatever only delays a request. Of inquiries it leaves out
 //! the win of an erased put, and that the core keeps their replies when it repeats them.
 
 pub mod bounds;
