@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::routing::{is_hedgeable, seat_timeout, writes_revision};
+use super::tries::Tries;
 use crate::replica::runtime::Context;
 use crate::transport::LinkId;
 use crate::types::{Effect, Error, Generation, SESSIONS};
@@ -14,13 +15,17 @@ const ALWAYS_COUNTED: u32 = 3;
 /// See [`Call::unbind_if_outrun`]. The first move only finds the key's generation.
 const MAX_MOVES: u8 = 3;
 
+/// See [`Call::awaits_refusals`].
+const MAX_PAUSES: u8 = 2;
+
 /// A forwarded call that has no outcome yet.
 #[derive(Clone)]
 pub(super) struct Call {
     pub(super) op: Op,
     pub(super) deadline: Option<Duration>,
+    /// The seat at which it waits, if any.
     pub(super) link: Option<LinkId>,
-    /// The number of the latest request. Responses to earlier ones are ignored.
+    /// The number of its request there.
     pub(super) number: u64,
     /// The index of the next seat to try, modulo the number of connected seats.
     pub(super) next_seat: usize,
@@ -28,16 +33,9 @@ pub(super) struct Call {
     pub(super) timeouts: u32,
     /// The number of seats that have refused the call, or were skipped because they are catching up.
     pub(super) refused: usize,
-    /// The number of requests sent that a seat may have executed.
-    pub(super) sent: u32,
-    /// How many of those have ended in a way that rules out any later effect.
-    pub(super) void: u32,
-    /// Whether the latest request is one of them.
-    pub(super) is_void: bool,
-    /// The last two requests that were cancelled, or 0. A full seat still refuses them.
-    pub(super) cancelled: [u64; 2],
-    /// How often the call has waited for those refusals.
-    pub(super) pauses: u8,
+    pub(super) tries: Tries,
+    /// How often the call has waited for a full seat to refuse an abandoned try.
+    pauses: u8,
     /// When the latest request was sent.
     pub(super) since: Duration,
     /// The same, or when its seat last reported that it waits in a queue.
@@ -63,11 +61,8 @@ impl Call {
             next_seat,
             timeouts: 0,
             refused: 0,
-            sent: 0,
-            void: 0,
-            cancelled: [0; 2],
+            tries: Tries::default(),
             pauses: 0,
-            is_void: false,
             since: cx.now,
             silent_since: cx.now,
             created: cx.now,
@@ -87,25 +82,25 @@ impl Call {
         }
     }
 
-    pub(super) fn record_cancel(&mut self) {
-        if !self.is_void {
-            self.cancelled = [self.number, self.cancelled[0]];
-        }
+    /// Whether this is the request for whose response the call waits.
+    pub(super) fn waits_for(&self, link: LinkId, number: u64) -> bool {
+        self.link == Some(link) && self.number == number
     }
 
-    /// A seat has refused a request that is no longer any call's latest.
-    pub(super) fn record_late_refusal(&mut self, number: u64) {
-        for cancelled in self.cancelled.iter_mut().filter(|cancelled| **cancelled == number) {
-            (*cancelled, self.void) = (0, self.void.saturating_add(1));
+    /// Records that the latest request had no effect, and can have none.
+    pub(super) fn void_latest(&mut self) {
+        if let Some(link) = self.link {
+            self.tries.void(link, self.number);
         }
     }
 
     /// The latest request got `StoreFull`. Returns whether to ask again later, when the earlier ones may have too.
     pub(super) fn awaits_refusals(&mut self) -> bool {
         let waits =
-            self.pauses < 2 && self.sent > self.void.saturating_add(1) && matches!(self.op, Op::Put { .. });
+            self.pauses < MAX_PAUSES && self.tries.has_abandoned() && matches!(self.op, Op::Put { .. });
         if waits {
-            (self.pauses, self.void, self.link) = (self.pauses + 1, self.void.saturating_add(1), None);
+            self.void_latest();
+            (self.pauses, self.link) = (self.pauses + 1, None);
         }
         waits
     }
@@ -114,13 +109,15 @@ impl Call {
     pub(super) fn record_moved(&mut self, generation: Generation) {
         if let Op::Put { id, within, .. } = &mut self.op {
             let Some(named) = *within else { return };
-            self.is_void = generation > named;
-            self.void += u32::from(self.is_void);
-            self.moves = self.moves.saturating_add(self.is_void.into());
+            let is_over = generation > named;
             // A busy lock can change hands during every round trip. A request that loses ends its lease, so a late
             // copy does no more harm than that of a cancelled waiter.
-            let is_outrun = self.is_void && named.0 > 0 && id.is_claim();
+            let is_outrun = is_over && named.0 > 0 && id.is_claim();
             *within = (!is_outrun).then_some(named.max(generation));
+            if is_over {
+                self.moves = self.moves.saturating_add(1);
+                self.void_latest();
+            }
         }
         // Retry at the same seat, which knows this generation.
         self.next_seat = self.next_seat.wrapping_sub(1);
@@ -164,7 +161,7 @@ impl Call {
     /// Replaces an error that says that nothing happened, if that only holds for the last try of a write.
     pub(super) fn overall(&self, cx: &Context, outcome: Outcome) -> Outcome {
         // An abandoned request may have put the entry in another generation.
-        if matches!(outcome, Outcome::Erased { .. }) && self.sent > self.void.saturating_add(1) {
+        if matches!(outcome, Outcome::Erased { .. }) && self.tries.has_abandoned() {
             return Outcome::Failed { error: Error::LeaseEnded };
         }
         let is_misleading = match (&self.op, &outcome) {
@@ -178,17 +175,17 @@ impl Call {
             (
                 Op::Swap { .. } | Op::Update { .. } | Op::Set { .. } | Op::Put { .. },
                 Outcome::Failed { error: Error::Overloaded { .. } },
-            ) => self.hedges > 0 || self.sent > self.void.saturating_add(1) || writes_revision(&self.op),
+            ) => self.hedges > 0 || self.tries.has_abandoned() || writes_revision(&self.op),
             (Op::End { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => true,
             (_, Outcome::Failed { error: Error::StoreFull { .. } }) => {
-                self.sent > self.void.saturating_add(1) && cx.rules.full_means_no_effect()
+                self.tries.has_abandoned() && cx.rules.full_means_no_effect()
             }
             (_, Outcome::Value { won: false, entry, .. }) if !entry.is_permanent() => {
                 self.unbound.is_some_and(|number| number != self.number) && cx.rules.stray_puts_may_win()
             }
             _ => false,
         };
-        if is_misleading && self.sent > 1 {
+        if is_misleading && self.tries.is_repeated() {
             Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } }
         } else {
             outcome
@@ -199,7 +196,7 @@ impl Call {
     pub(super) fn next_try(&self, cx: &Context) -> Op {
         let mut op = self.op.clone();
         if let Op::Swap { is_retry, .. } | Op::Update { is_retry, .. } | Op::Set { is_retry, .. } = &mut op {
-            *is_retry |= self.sent > 0 && cx.rules.retries_are_marked();
+            *is_retry |= !self.tries.is_empty() && cx.rules.retries_are_marked();
         }
         op
     }

@@ -5,6 +5,7 @@
 //! | `requests` | Requests that this seat executes: validation, timeouts, cancellation |
 //! | `remote` | Requests that this node sends to a seat, because it has no vote itself |
 //! | `forwarded` | The state of one such call |
+//! | `tries` | Its requests, and which of them may have an effect |
 //! | `window` | Congestion control for those calls |
 //! | `routing` | Which seat gets such a request, and for how long |
 //! | `listing` | Reads that one seat answers without a quorum |
@@ -23,6 +24,7 @@ mod requests;
 mod routing;
 pub(crate) mod scans;
 pub(crate) mod status;
+mod tries;
 mod walks;
 mod watches;
 mod window;

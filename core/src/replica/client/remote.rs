@@ -42,6 +42,7 @@ const SPREAD_MS: u64 = 256;
 #[derive(Clone)]
 pub(crate) struct Remote {
     calls: Table<CallId, Call>,
+    /// The call of each try that is kept.
     by_number: Table<u64, CallId>,
     /// The operation of each internal call, kept for retries until it succeeds.
     internal: Map<CallId, Op>,
@@ -170,13 +171,10 @@ impl Remote {
         let seats = electorate.claimants();
         let number = if cx.rules.match_requests() { cx.next_query().number } else { id.0 };
         let Some(call) = self.calls.get_mut(&id) else { return };
-        self.by_number.remove(&call.number);
         if let Some(link) = call.link.take() {
-            call.record_cancel();
             cx.outbox.send(&[link], &Message::Cancel { number: call.number });
         }
-        (call.number, call.is_void) = (number, false);
-        self.by_number.insert(number, id);
+        call.number = number;
         cx.timers.cancel(Timer::TryAnotherSeat(id));
         let Some(first) = seats.iter().map(|(_, link)| *link).min() else { return };
         let uses_first_link = call.next_seat == 0 && is_local(&call.op);
@@ -223,7 +221,10 @@ impl Remote {
         let mut op = call.next_try(cx);
         call.unbind_if_outrun(&mut op);
         cx.outbox.send(&[link], &Message::Request { number, op, patience });
-        call.sent = call.sent.saturating_add(1);
+        if let Some(dropped) = call.tries.open(link, number) {
+            self.by_number.remove(&dropped);
+        }
+        self.by_number.insert(number, id);
     }
 
     /// The calls for which `pick` returns true, in the order of their IDs.
@@ -237,7 +238,7 @@ impl Remote {
             return;
         }
         for id in self.select(&mut |call| call.link.is_none()) {
-            if let Some(call) = self.calls.get_mut(&id).filter(|call| call.sent == 0) {
+            if let Some(call) = self.calls.get_mut(&id).filter(|call| call.tries.is_empty()) {
                 call.next_seat = first_seat(electorate, cx.me.incarnation().node, id, &call.op);
             }
             self.send_to_next_seat(cx, electorate, id);
@@ -333,7 +334,7 @@ impl Remote {
     /// whose outcome is unknown if the entry ends.
     pub(crate) fn handle_held(&mut self, cx: &mut Context, link: LinkId, number: u64) {
         if let Some(id) = self.by_number.get(&number).copied()
-            && let Some(call) = self.calls.get_mut(&id).filter(|call| call.link == Some(link))
+            && let Some(call) = self.calls.get_mut(&id).filter(|call| call.waits_for(link, number))
         {
             call.silent_since = cx.now;
             cx.timers.set(cx.after(seat_timeout(&call.op, call.timeouts)), Timer::TryAnotherSeat(id));
@@ -348,31 +349,29 @@ impl Remote {
         electorate: &Electorate,
         Response { link, number, outcome, is_from_cluster }: Response,
     ) {
-        let is_full = matches!(outcome, Outcome::Failed { error: Error::StoreFull { .. } });
-        if is_full && !self.by_number.contains_key(&number) {
-            self.calls.iter_mut().for_each(|(_, call)| call.record_late_refusal(number));
-        }
         let Some(id) = self.by_number.get(&number).copied() else { return };
         let Some(call) = self.calls.get_mut(&id) else { return };
-        if is_full && call.link == Some(link) && call.awaits_refusals() {
-            return cx.timers.set(cx.after(cx.paced(cx.settings.retry_after, 4)), Timer::TryAnotherSeat(id));
-        }
         if call.describes_cluster(&outcome) && !is_from_cluster {
             return; // The outcome may be that of another cluster.
         }
+        if !call.waits_for(link, number) {
+            return self.handle_late_response(id, link, number, &outcome);
+        }
+        if matches!(outcome, Outcome::Failed { error: Error::StoreFull { .. } }) && call.awaits_refusals() {
+            return cx.timers.set(cx.after(cx.paced(cx.settings.retry_after, 4)), Timer::TryAnotherSeat(id));
+        }
         if let Outcome::Moved { generation } = &outcome {
-            if call.link == Some(link)
-                && matches!(call.op, Op::Put { .. } | Op::Swap { .. } | Op::Update { .. } | Op::Set { .. })
-            {
+            if matches!(call.op, Op::Put { .. } | Op::Swap { .. } | Op::Update { .. } | Op::Set { .. }) {
                 call.record_moved(*generation);
                 self.send(cx, electorate, id);
             }
             return;
         }
-        if call.link == Some(link) && is_declined(&call.op, &outcome) {
+        if is_declined(&call.op, &outcome) {
             call.refused += 1;
-            call.is_void = matches!(call.op, Op::Put { .. });
-            call.void += u32::from(call.is_void);
+            if matches!(call.op, Op::Put { .. }) {
+                call.void_latest();
+            }
             if call.refused < electorate.claimants().len() {
                 return self.send_to_next_seat(cx, electorate, id);
             }
@@ -381,20 +380,26 @@ impl Remote {
                 return cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(id));
             }
         }
-        if call.link == Some(link) {
-            if let Outcome::Backup { number, .. } = &outcome {
-                self.backup = Some((*number, link));
-            }
-            if self.window.is_active() {
-                self.window.record_answer(id, call.is_prompt(cx));
-            }
-            let outcome = call.overall(cx, outcome);
-            if let (Some(Call { op: Op::End { lease }, .. }), Outcome::Ended {}) =
-                (&self.remove_call(cx, id), &outcome)
-            {
-                self.skip_watch(cx, lease);
-            }
-            self.finish(cx, id, outcome);
+        if let Outcome::Backup { number, .. } = &outcome {
+            self.backup = Some((*number, link));
+        }
+        if self.window.is_active() {
+            self.window.record_answer(id, call.is_prompt(cx));
+        }
+        let outcome = call.overall(cx, outcome);
+        if let (Some(Call { op: Op::End { lease }, .. }), Outcome::Ended {}) =
+            (&self.remove_call(cx, id), &outcome)
+        {
+            self.skip_watch(cx, lease);
+        }
+        self.finish(cx, id, outcome);
+    }
+
+    /// A response to a try that the call has left.
+    fn handle_late_response(&mut self, id: CallId, link: LinkId, number: u64, outcome: &Outcome) {
+        let Some(call) = self.calls.get_mut(&id) else { return };
+        if let Outcome::Failed { error: Error::StoreFull { .. } } = outcome {
+            call.tries.void(link, number);
         }
     }
 
@@ -416,7 +421,7 @@ impl Remote {
     fn remove_call(&mut self, cx: &mut Context, id: CallId) -> Option<Call> {
         let call = self.calls.remove(&id)?;
         self.window.remove(id);
-        self.by_number.remove(&call.number);
+        call.tries.numbers().for_each(|number| _ = self.by_number.remove(&number));
         cx.timers.cancel(Timer::TryAnotherSeat(id));
         cx.timers.cancel(Timer::Call(id));
         Some(call)
@@ -469,7 +474,8 @@ impl Remote {
                         Op::Put { id, .. } | Op::Swap { id, .. } => !id.is_in(SESSIONS),
                         op => matches!(op, Op::Update { .. } | Op::Set { .. }),
                     };
-                    let effect = if is_write && call.sent > 0 { Effect::Unknown } else { Effect::None };
+                    let effect =
+                        if is_write && !call.tries.is_empty() { Effect::Unknown } else { Effect::None };
                     let timeout = call.deadline.map(|at| at.saturating_sub(cx.now));
                     taken.push((Request { origin: Origin::Own(id), op, timeout }, effect));
                 }
