@@ -29,7 +29,7 @@ super::group::group! { $ leases:
     /// Counterexample: a put's entry is chosen, seen by others, and ends. The put then returns its successor as if it
     /// had lost.
     own_leases_first: OwnLeasesFirst,
-    /// An observer accepts only the response to its latest request.
+    /// An observer tells the responses to the tries of a call apart.
     ///
     /// Counterexample: the response to an observer's earlier request is taken for the response to a later one.
     match_requests: MatchRequests,

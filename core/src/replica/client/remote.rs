@@ -6,7 +6,7 @@
 //!
 //! The next seat is asked, under a new request number, if one is slow or has not responded in 2 s. That timeout grows
 //! with each seat, and restarts whenever the seat reports that its queue holds the request. Only the response to the
-//! latest request is accepted.
+//! latest request is accepted, except that any try can report the win of a renewal.
 
 use std::time::Duration;
 
@@ -355,7 +355,7 @@ impl Remote {
             return; // The outcome may be that of another cluster.
         }
         if !call.waits_for(link, number) {
-            return self.handle_late_response(id, link, number, &outcome);
+            return self.handle_late_response(cx, id, (link, number), outcome);
         }
         if matches!(outcome, Outcome::Failed { error: Error::StoreFull { .. } }) && call.awaits_refusals() {
             return cx.timers.set(cx.after(cx.paced(cx.settings.retry_after, 4)), Timer::TryAnotherSeat(id));
@@ -396,10 +396,22 @@ impl Remote {
     }
 
     /// A response to a try that the call has left.
-    fn handle_late_response(&mut self, id: CallId, link: LinkId, number: u64, outcome: &Outcome) {
+    fn handle_late_response(
+        &mut self,
+        cx: &mut Context,
+        id: CallId,
+        (link, number): (LinkId, u64),
+        outcome: Outcome,
+    ) {
         let Some(call) = self.calls.get_mut(&id) else { return };
-        if let Outcome::Failed { error: Error::StoreFull { .. } } = outcome {
-            call.tries.void(link, number);
+        match outcome {
+            Outcome::Failed { error: Error::StoreFull { .. } } => call.tries.void(link, number),
+            // A renewal leaves its first seat early, and the next may have no quorum. No other try can win as well.
+            Outcome::Value { won: true, .. } if is_renewal(&call.op) => {
+                self.cancel(cx, id);
+                self.finish(cx, id, outcome);
+            }
+            _ => {}
         }
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use paxoskv_core::codec::Hex;
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::wire::{Message, Op, TtlTimer, write_frame};
-use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, SessionId};
+use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, Roster, SessionId};
 
 use super::{SwapSteps, version};
 use crate::rules::needs;
@@ -53,6 +53,22 @@ fn a_renewal_adds_no_record() {
         world.pass(1);
         world.stored(1, "$ended").is_none()
     });
+}
+
+#[test]
+fn an_observer_accepts_a_renewal_from_a_seat_that_it_has_left() {
+    let mut world = with_session(World::default());
+    world.start(4);
+    world.link_all(&[1, 2, 3, 4]);
+    world.pass(1);
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Response { .. }));
+    let (call, win) = world.capture(4, renewal(), |message| matches!(message, Message::Response { .. }));
+    let home = Roster::empty(3).home(&SESSION.state_key()).get();
+    world.frame(home, 4, write_frame(&[Message::Isolated {}]));
+    assert_eq!((world.hedged(), world.outcome(call)), (1, None));
+    world.arrives = None;
+    world.frame(home, 4, write_frame(&[win]));
+    assert_eq!(world.revision_of(call), Some(1));
 }
 
 #[test]
