@@ -305,10 +305,7 @@ impl Peer {
             })
             .collect();
         let (upto, more, ended) = (upto.max(after), false, Vec::new());
-        match revisions.iter().all(|revision| *revision == 0) {
-            true => Message::LearnedPage { after, upto, more, items, ended },
-            false => Message::RevisedPage { after, upto, more, items, ended, revisions },
-        }
+        Message::RevisedPage { after, upto, more, items, ended, revisions }
     }
 
     /// Sends how much it has learned.

@@ -1,4 +1,4 @@
-//! Warnings that a seat of an older release has weakened a call (`docs/operations/upgrades.md`).
+//! Warnings that a call has fallen back to a weaker guarantee.
 
 use std::sync::{Mutex, PoisonError};
 

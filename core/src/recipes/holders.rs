@@ -29,10 +29,7 @@ pub(super) async fn places(call: &Call, name: &str, consistency: Consistency) ->
     loop {
         let next = places.last().map_or(0, |last| last.number.saturating_add(1));
         let range = (place(name, next)?.to_key(), place(name, u64::MAX)?.to_key());
-        let (page, more) = match call.range(Bucket::system(BUCKET), range, consistency).await {
-            Err(Error::Unsupported { .. }) => return read_each_place(call, name).await,
-            page => page?,
-        };
+        let (page, more) = call.range(Bucket::system(BUCKET), range, consistency).await?;
         for Listed { key, found } in page {
             let mut key = Reader::new(key.cbor());
             let number = key.array_of(2).and_then(|()| key.text()).and_then(|_| key.uint());
@@ -42,19 +39,6 @@ pub(super) async fn places(call: &Call, name: &str, consistency: Consistency) ->
             return Ok(places);
         }
     }
-}
-
-/// Seats of version 9 list no ranges. Places are taken in order, so the first that was never used ends the search.
-async fn read_each_place(call: &Call, name: &str) -> Result<Vec<Place>, Error> {
-    let mut places = Vec::new();
-    for number in 0.. {
-        let state = call.state(Op::Get { id: place(name, number)? }).await?;
-        if state.version() == Version::default() {
-            break;
-        }
-        places.extend(state.found.map(|found| Place { number, found }));
-    }
-    Ok(places)
 }
 
 /// Returns the entry in a lock's gate, whose `state` is given, and reads those in its places from a quorum. Each has

@@ -174,7 +174,6 @@ impl Replica {
             copying: Vec::new(),
             probes: Probes::new(rules),
             pace: Pace::default(),
-            of_version_9: Vec::new(),
             settings,
         };
         let peers = Peers::new(Random::new(entropy, NONCE_STREAM).number());

@@ -1,6 +1,6 @@
 //! How receipts and horizons travel in the lease lists of queries and replies (`docs/internals/formats.md`).
 //!
-//! Version 9 has no fields for them, so each is written as a session with a boot number that no node reaches.
+//! Messages have no fields for them, so each is written as a session with a boot number that no node reaches.
 
 use crate::types::{Generation, Horizon, KeyVersion, Lease, NodeId, SwapId};
 
@@ -29,7 +29,7 @@ pub(crate) struct Horizons {
 }
 
 impl Horizons {
-    /// Ends a reply's flags. Version 9 reads only the last one.
+    /// Ends a reply's flags. The merged horizon comes last, and stands for both if they are equal.
     pub(crate) fn append_to(self, flagged: &mut Vec<Lease>) {
         flagged.extend((self.own < self.merged).then(|| write(self.own)));
         flagged.push(write(self.merged));

@@ -187,7 +187,7 @@ pub enum Message {
         /// The sender's oldest request for it, or `None` if none waits any more.
         oldest: Option<Arrival>,
     },
-    /// A [`Waiting`](Self::Waiting) from a seat that has no link to the receiver. Since version 10.
+    /// A [`Waiting`](Self::Waiting) from a seat that has no link to the receiver.
     RelayedWaiting {
         /// The seat that has sent it.
         seat: Seat,
@@ -216,7 +216,7 @@ pub enum Message {
         /// The sender's latest change number. Its changes up to here include the decisions for the receiver's keys.
         learned: u64,
     },
-    /// A [`RevisedPage`](Self::RevisedPage) from a seat of version 9 that has not enabled swaps.
+    /// A [`RevisedPage`](Self::RevisedPage) without revisions. No supported version sends it.
     LearnedPage {
         /// The `after` of the Pull.
         after: u64,
@@ -390,9 +390,9 @@ pub enum Message {
         /// The result.
         outcome: Outcome,
     },
-    /// The sender's store has enabled swaps. Only version 9 sends it, and later versions ignore it.
+    /// The sender's store has enabled swaps. No supported version sends it.
     SwapsEnabled {},
-    /// Keeps a seat of version 9 from enabling swaps. Later versions ignore it.
+    /// Keeps a seat from enabling swaps. No supported version sends it.
     OlderSeats {
         /// The stores that were last seen with a release without swaps.
         stores: Vec<StoreId>,
@@ -409,7 +409,7 @@ pub enum Message {
         /// In the order of their sessions. The last page is empty.
         timers: Vec<TtlTimer>,
     },
-    /// Precedes the reply to a `Pull` in a room, so that a recovery can report the age of its data. Since version 10.
+    /// Precedes the reply to a `Pull` in a room, so that a recovery can report the age of its data.
     CopyAge {
         /// The milliseconds since the sender's store was last known to be current.
         age: u64,
@@ -421,12 +421,12 @@ pub enum Message {
         /// The size of the sender's store, in bytes.
         size: u64,
     },
-    /// Follows [`Quotas`](Self::Quotas), so that any seat can name the cause of a limit. Since version 10.
+    /// Follows [`Quotas`](Self::Quotas), so that any seat can name the cause of a limit.
     Limits {
         /// The sender's own limits.
         limits: Box<super::Limits>,
     },
-    /// Follows [`Quotas`](Self::Quotas), so that any seat can report the links of all. Since version 10.
+    /// Follows [`Quotas`](Self::Quotas), so that any seat can report the links of all.
     Paths {
         /// The seats to which the sender has a direct link.
         direct: Vec<Seat>,
@@ -504,14 +504,14 @@ pub enum Message {
         /// The number of its last change.
         learned: u64,
     },
-    /// Requests a seat's recent changes and undecided votes. Since version 10.
+    /// Requests a seat's recent changes and undecided votes.
     AskReport {
         /// The query.
         query: QueryId,
         /// The number of the receiver's last change that the sender has pulled.
         after: u64,
     },
-    /// The reply to an [`AskReport`](Self::AskReport). Since version 10.
+    /// The reply to an [`AskReport`](Self::AskReport).
     Report {
         /// The query.
         query: QueryId,
@@ -540,7 +540,7 @@ pub enum Message {
         /// The first 16 keys in listing order, or all if there are fewer.
         keys: Vec<KeyId>,
     },
-    /// Identifies the sender's process and those of its peers, so that seats notice a copied store. Since version 10.
+    /// Identifies the sender's process and those of its peers, so that seats notice a copied store.
     Runs {
         /// The nonce of the sender's own run.
         nonce: u64,

@@ -86,7 +86,7 @@ pub enum Op {
         /// Only changes after this cursor, or `None` for all keys.
         after: Option<Cursor>,
     },
-    /// Requests the time from which a duration counts: a quorum's latest clock, or before version 10 the seat's own.
+    /// Requests the time from which a duration counts: a quorum's latest clock.
     Clock {},
     /// Sends a message to a session of any node.
     Send {
@@ -152,7 +152,7 @@ pub enum Op {
         /// How many of the first skipped revisions are for the offer that the lane's previous swap got.
         spare: u16,
     },
-    /// Asks whether updates may skip revisions. [`Outcome::Ended`] allows it for good, as version 10 always does.
+    /// Asks whether updates may skip revisions. [`Outcome::Ended`] allows it, as every supported version does.
     Combine {},
     /// Like [`Watch`](Self::Watch), but also returns for a later revision of the same entry.
     WatchRevision {
@@ -173,7 +173,7 @@ pub enum Op {
         /// The number of names.
         count: u32,
     },
-    /// Like [`Keys`](Self::Keys), but the seat first syncs with a quorum. Since version 10.
+    /// Like [`Keys`](Self::Keys), but the seat first syncs with a quorum.
     List {
         /// The bucket.
         bucket: Bucket,
@@ -186,8 +186,7 @@ pub enum Op {
         /// Whether a seat without a quorum waits for one. Otherwise it soon fails, as if it had timed out.
         waits: bool,
     },
-    /// Lists the keys from `first` to `last`, with the outcome of [`Keys`](Self::Keys) or [`List`](Self::List). Since
-    /// version 10.
+    /// Lists the keys from `first` to `last`, with the outcome of [`Keys`](Self::Keys) or [`List`](Self::List).
     Range {
         /// The bucket.
         bucket: Bucket,
@@ -423,7 +422,7 @@ pub enum Outcome {
         /// The cause.
         error: Error,
     },
-    /// One page of an [`Op::List`]. Since version 10.
+    /// One page of an [`Op::List`].
     List {
         /// The keys, in the order of their encodings.
         items: Vec<Listed>,
@@ -433,7 +432,7 @@ pub enum Outcome {
         synced: Incarnation,
     },
     /// A put of a mutable entry has won, and the entry was erased before its seat learned that. This holds only if
-    /// no earlier put had the same entry. Since version 10.
+    /// no earlier put had the same entry.
     Erased {
         /// The entry's generation.
         generation: Generation,

@@ -52,7 +52,7 @@ fn an_older_store_gets_the_current_format_with_its_first_change() {
 
 #[test]
 fn an_older_peer_is_refused_with_the_steps_to_take() {
-    for (newest, has_seat) in [(6, true), (7, true), (8, true), (8, false)] {
+    for (newest, has_seat) in [(6, true), (7, true), (8, true), (9, true), (9, false)] {
         let mut world = World::new();
         let sent = sent_by(&mut world, 1, |world| {
             greet(world, 1, |hello| {
@@ -62,19 +62,19 @@ fn an_older_peer_is_refused_with_the_steps_to_take() {
         });
         let Some(Message::Refuse { reason }) = sent.last() else { panic!("no refusal: {sent:?}") };
         assert!(reason.starts_with(&format!("protocol versions differ: {newest} and 11")), "{reason}");
-        assert!(reason.contains("upgrade all seats to release 25931697"), "{reason}");
+        assert!(reason.contains("each release up to 50c40b7e"), "{reason}");
         assert!(!world.are_linked(1, 4) && format!("{:?}", world.closed).contains(reason));
         assert_eq!(world.put_number(1, "key", 1), Some((1, true)), "the cluster continues");
     }
 }
 
 #[test]
-fn a_client_of_version_9_links_and_may_combine_swaps() {
+fn a_client_of_version_10_links_and_may_combine_swaps() {
     let mut world = World::new();
     let sent = sent_by(&mut world, 1, |world| {
-        greet(world, 1, |hello| (hello.protocol, hello.newest, hello.claim) = (6, 9, None));
+        greet(world, 1, |hello| (hello.protocol, hello.newest, hello.claim) = (9, 10, None));
         world.frame(4, 1, write_frame(&[Message::Request { number: 1, op: Op::Combine {}, patience: None }]));
     });
-    assert!(matches!(&sent[0], Message::Hello { hello } if hello.protocol == 9), "it refuses any later one");
+    assert!(matches!(&sent[0], Message::Hello { hello } if hello.protocol == 10), "it refuses any later one");
     assert!(sent.contains(&Message::Response { number: 1, outcome: Outcome::Ended {} }), "{sent:?}");
 }

@@ -169,9 +169,8 @@ struct Listing {
 impl Listing {
     async fn next_page(&mut self) -> Result<Page, Error> {
         let mut outcome = self.request().await;
-        if self.mode == Mode::PreferQuorum
-            && let Some(warning) = outcome.as_ref().err().and_then(stale_warning)
-        {
+        if self.mode == Mode::PreferQuorum && outcome.as_ref().is_err_and(lacks_quorum) {
+            let warning = "the listing may be stale, because no quorum answered: use the option `consistent` to wait for one";
             self.mode = Mode::Stale;
             outcome = self.request().await.inspect(|_| self.call.cluster.warn(warning));
         }
@@ -209,9 +208,6 @@ pub(crate) enum Consistency {
 
 impl Call {
     /// The first page of the keys in a range, and whether more follow.
-    ///
-    /// # Errors
-    /// [`Error::Unsupported`] if this node reaches only seats of version 9.
     pub(crate) async fn range(
         &self,
         bucket: Bucket,
@@ -227,15 +223,7 @@ impl Call {
     }
 }
 
-/// The warning for an error after which a listing falls back to one seat.
-fn stale_warning(error: &Error) -> Option<&'static str> {
-    match error {
-        Error::NoQuorum { .. } | Error::Timeout { .. } | Error::Refused { .. } => Some(
-            "the listing may be stale, because no quorum answered: use the option `consistent` to wait for one",
-        ),
-        Error::Unsupported { .. } => {
-            Some("the listing may be stale, because a seat runs an older release: upgrade all seats")
-        }
-        _ => None,
-    }
+/// Whether a listing falls back to one seat after this error.
+fn lacks_quorum(error: &Error) -> bool {
+    matches!(error, Error::NoQuorum { .. } | Error::Timeout { .. } | Error::Refused { .. })
 }

@@ -228,10 +228,6 @@ impl Following {
         }
         let is_continued =
             self.after.map(|after| after.incarnation == cursor.incarnation && after.number <= cursor.number);
-        if is_continued == Some(false) && !cursor.is_synced() {
-            // A seat of version 9 skips its sync beside an older seat, so it may be behind what was reported.
-            return Err(Error::Unsupported { why: "a seat runs an older release: upgrade all seats".into() });
-        }
         (self.page, self.more, self.after) = (items.into_iter(), more, Some(cursor));
         if is_continued == Some(true) {
             return Ok(None);

@@ -6,7 +6,7 @@ use super::routing::{is_hedgeable, seat_timeout, writes_revision};
 use super::tries::Tries;
 use crate::replica::runtime::Context;
 use crate::transport::LinkId;
-use crate::types::{Effect, Error, Generation, SESSIONS};
+use crate::types::{Effect, Error, Generation};
 use crate::wire::{Message, Op, Outcome, Report};
 
 /// This many timeouts lengthen the next one even if they fall into pauses, as they do on a starved CPU.
@@ -165,13 +165,6 @@ impl Call {
             return Outcome::Failed { error: Error::LeaseEnded };
         }
         let is_misleading = match (&self.op, &outcome) {
-            // A seat of version 9 refuses these writes while it remembers a seat without swaps.
-            (
-                Op::Swap { value: Some(_), .. } | Op::Update { .. } | Op::Set { .. },
-                Outcome::Failed { error: Error::Unsupported { .. } },
-            ) => true,
-            // A session whose ID nobody has received can only expire.
-            (Op::Put { id, .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => !id.is_in(SESSIONS),
             (
                 Op::Swap { .. } | Op::Update { .. } | Op::Set { .. } | Op::Put { .. },
                 Outcome::Failed { error: Error::Overloaded { .. } },

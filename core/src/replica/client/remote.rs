@@ -13,9 +13,8 @@ use std::time::Duration;
 use super::Request;
 use super::forwarded::Call;
 use super::routing::{
-    best_seat, can_execute, can_serve, first_seat, is_declined, is_hedgeable, is_local, is_renewal,
-    is_still_linking, is_stranded, outlasts_declines, request_limit, seat_paces, seat_timeout,
-    waits_by_design,
+    best_seat, first_seat, is_declined, is_hedgeable, is_local, is_renewal, is_stranded, outlasts_declines,
+    request_limit, seat_paces, seat_timeout, waits_by_design,
 };
 use super::window::Window;
 use crate::replica::peers::{Electorate, Peers};
@@ -193,15 +192,6 @@ impl Remote {
             None if uses_first_link => first,
             None => seats[call.next_seat % seats.len()].1,
         };
-        let is_able = |link: &LinkId| can_execute(cx, *link, &call.op);
-        let Some(link) = [link].into_iter().chain(seats.iter().map(|(_, link)| *link)).find(is_able) else {
-            if is_still_linking(cx) && seats.len() < electorate.seats().count() {
-                return cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(id));
-            }
-            let why = "a seat of an older release cannot confirm a listing: upgrade all seats".into();
-            self.remove_call(cx, id);
-            return self.finish(cx, id, Outcome::Failed { error: Error::Unsupported { why } });
-        };
         call.next_seat = call.next_seat.wrapping_add(1);
         (call.link, call.since, call.silent_since) = (Some(link), cx.now, cx.now);
         call.schedule_probe(cx);
@@ -286,7 +276,7 @@ impl Remote {
         let ids = self.select(&mut |_| true);
         for id in ids {
             if let Some(call) = self.calls.get_mut(&id)
-                && let Some(link) = call.link.filter(|link| cx.probes.is_slow(*link))
+                && call.link.is_some_and(|link| cx.probes.is_slow(link))
                 && is_hedgeable(cx, &call.op, call.since)
                 && (call.hedges + 1 < seats.len() || !cx.rules.hedges_are_limited())
                 && call.unbound.is_none()
@@ -301,7 +291,7 @@ impl Remote {
     /// Moves calls of any age away from seats that have no quorum, if another seat can take them.
     pub(crate) fn leave_stranded(&mut self, cx: &mut Context, electorate: &Electorate) {
         let ids = self.select(&mut |call| {
-            let serves = |link: &LinkId| can_serve(cx, *link, &call.op);
+            let serves = |link: &LinkId| !is_stranded(cx, *link, &call.op);
             call.link.is_some_and(|link| is_stranded(cx, link, &call.op))
                 && electorate.claimant_links().iter().any(serves)
         });

@@ -52,11 +52,6 @@ pub(super) fn waits_by_design(op: &Op) -> bool {
     )
 }
 
-/// Whether the release of the seat on `link` has the operation.
-pub(super) fn can_execute(cx: &Context, link: LinkId, op: &Op) -> bool {
-    !matches!(op, Op::List { .. } | Op::Range { .. }) || !cx.of_version_9.contains(&link)
-}
-
 /// Whether an operation writes a mutable key, or a tombstone.
 pub(super) fn writes_revision(op: &Op) -> bool {
     match op {
@@ -146,10 +141,6 @@ pub(super) fn is_stranded(cx: &Context, link: LinkId, op: &Op) -> bool {
     cx.probes.is_stranded(link) && !is_local(op) && !is_watch
 }
 
-pub(super) fn can_serve(cx: &Context, link: LinkId, op: &Op) -> bool {
-    !is_stranded(cx, link, op) && can_execute(cx, link, op)
-}
-
 /// The first index from `next` on, modulo the number of links, whose seat is healthy, or else at least has a quorum.
 /// A near seat is preferred until the call `has_failed` somewhere, and from then on all seats get their turn.
 pub(super) fn best_seat(cx: &Context, links: &[LinkId], next: usize, op: &Op, has_failed: bool) -> usize {
@@ -160,7 +151,7 @@ pub(super) fn best_seat(cx: &Context, links: &[LinkId], next: usize, op: &Op, ha
     let (mut distant, mut avoided) = (None, None);
     for index in (0..links.len()).map(|step| next.wrapping_add(step)) {
         match links[index % links.len()] {
-            link if !can_serve(cx, link, op) => {}
+            link if is_stranded(cx, link, op) => {}
             link if avoids(link) => avoided = avoided.or(Some(index)),
             link if prefers_near && cx.probes.is_detour(link) => distant = distant.or(Some(index)),
             _ => return index,

@@ -209,7 +209,6 @@ impl Replica {
         if let Some(hello) = hello {
             self.detector.unlinked(cx, hello.incarnation(), silent_since);
         }
-        cx.of_version_9.retain(|other| *other != link);
         self.requests.drop_observer(cx, &mut self.registers, &mut self.watches, link);
         self.remote.ask_elsewhere(cx, electorate, link);
         self.mailboxes.link_lost(cx, link);

@@ -12,7 +12,6 @@ use crate::timer::Moment;
 use crate::transport::LinkId;
 use crate::types::Gathered;
 use crate::wire::Message;
-use crate::wire::versions::HAS_COPY_AGE;
 
 /// See the [module](self). Times are milliseconds since 1970 on this device's clock.
 #[derive(Clone, Default)]
@@ -87,15 +86,15 @@ impl Replica {
 
     /// Whether a message answers a recovery's pull. These report only decisions, so the sender needs no seat.
     pub(super) fn is_gathered(&self, link: LinkId, message: &Message) -> bool {
-        use Message::{Chosen, LearnedPage, RevisedPage, Stale};
+        use Message::{Chosen, RevisedPage, Stale};
         self.freshness.pulls_from_standbys
             && self.catch_up.is_pulling(link)
-            && matches!(message, LearnedPage { .. } | RevisedPage { .. } | Chosen { .. } | Stale { .. })
+            && matches!(message, RevisedPage { .. } | Chosen { .. } | Stale { .. })
     }
 
     /// Precedes the reply to a pull.
     pub(super) fn send_copy_age(&mut self, link: LinkId) {
-        if let Some(at) = self.current_at().filter(|_| self.peers.speaks(link, HAS_COPY_AGE)) {
+        if let Some(at) = self.current_at() {
             let age = self.cx.unix_ms().saturating_sub(at);
             self.cx.outbox.send(&[link], &Message::CopyAge { age });
         }

@@ -75,7 +75,6 @@ impl Replica {
             rules: _,
             started: _,
             unix: _,
-            of_version_9: _,
             // No seat is catching up in a model.
             copying: _,
             // Empty between inputs.

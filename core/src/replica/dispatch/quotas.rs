@@ -8,7 +8,6 @@ use crate::replica::Replica;
 use crate::settings::millis;
 use crate::transport::LinkId;
 use crate::types::{Capacity, Limits, MIN_QUOTA, Severity};
-use crate::wire::versions::HAS_LIMITS;
 use crate::wire::{Claim, Message, Quota};
 
 /// Quotas are announced when they change, and again after this many heartbeats in case that was lost.
@@ -133,8 +132,7 @@ impl Replica {
             }
             self.cx.outbox.send(&[link], &Message::Quotas { quotas, size });
         }
-        if self.peers.speaks(link, HAS_LIMITS)
-            && let Some(own) = self.known_quota(self.cx.me.claim())
+        if let Some(own) = self.known_quota(self.cx.me.claim())
             && let Some(limits) = self.quotas[own].limits.clone()
         {
             self.cx.outbox.send(&[link], &Message::Limits { limits: Box::new(limits) });

@@ -326,13 +326,6 @@ impl Replica {
                 let copied = catch_up::handle_pull(cx, &mut registers.table, link, after);
                 self.peers.record_catch_up_percent(link, after, copied);
             }
-            Message::LearnedPage { after, upto, more, items, ended } => {
-                self.handle_page(
-                    link,
-                    DecisionPage { after, upto, more, items, revisions: Vec::new() },
-                    &ended,
-                );
-            }
             Message::RevisedPage { after, upto, more, items, ended, revisions } => {
                 self.handle_page(link, DecisionPage { after, upto, more, items, revisions }, &ended);
             }

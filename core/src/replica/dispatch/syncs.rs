@@ -6,7 +6,6 @@ use crate::replica::Replica;
 use crate::replica::durability::reports;
 use crate::replica::runtime::{Event, Sender};
 use crate::wire::Message;
-use crate::wire::versions::HAS_LISTINGS;
 
 impl Replica {
     pub(super) fn handle_sync(&mut self, from: Sender, message: &mut Message) {
@@ -56,7 +55,7 @@ impl Replica {
         }
         for &(seat, link) in electorate.voters() {
             let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim) else { continue };
-            if let Some(query) = query.filter(|_| self.peers.speaks(link, HAS_LISTINGS)) {
+            if let Some(query) = query {
                 cx.outbox.send(&[link], &Message::AskReport { query, after: self.store.seen(claim.store) });
             }
             // A pull that was in progress when the reply arrived can end short of it.

@@ -15,8 +15,8 @@
 //! 5. The owner ends the latch once the episode's last heartbeat has run out, and never names that episode again.
 //!    Nobody else ends it, so an entry lasts for as long as the owner can rely on a grant that it has allowed.
 //!
-//! Version 9 has no episodes. Its seats and owners cause permanent entries under keys of their own, which allow a grant
-//! in any episode. Its seats grant nothing for an episode's key, and inherit the highest level from it.
+//! Episode 0 never ends. Its entries are permanent, have keys of their own, and allow a grant in any episode. Stores
+//! also hold such entries from releases without episodes.
 
 use std::time::Duration;
 

@@ -12,7 +12,6 @@ use crate::replica::runtime::Context;
 use crate::sorted::Gather;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Opening, Seat, StoreId};
-use crate::wire::versions::HAS_RUNS;
 use crate::wire::{Claim, Conflict, Hello, Message, Run};
 
 /// The most runs in one report. Spares count too, so this exceeds the number of seats.
@@ -32,7 +31,7 @@ fn excludes(rival: &Run, run: &Run) -> bool {
 }
 
 fn exchanges_runs(cx: &Context, hello: &Hello) -> bool {
-    cx.me.seat.is_some() && hello.claim.is_some() && hello.newest >= HAS_RUNS && cx.rules.refuse_copies()
+    cx.me.seat.is_some() && hello.claim.is_some() && cx.rules.refuse_copies()
 }
 
 impl Link {

@@ -10,7 +10,7 @@ use crate::codec::Quoted;
 use crate::replica::runtime::{Context, Event};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Epoch, Error, StoreId};
-use crate::wire::versions::{HAS_LISTINGS, versions_differ};
+use crate::wire::versions::versions_differ;
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
 
 /// How long a refused node waits for a peer that accepts it, before it gives up.
@@ -253,9 +253,6 @@ impl Peers {
             link.heard = cx.now;
         }
         self.send_runs(cx, &[link]);
-        if hello.newest < HAS_LISTINGS {
-            cx.of_version_9.push(link);
-        }
         self.review(cx, membership);
         // `review` may have closed the link: what an observer has just adopted can invalidate the peer's claim.
         if self.has(link) {

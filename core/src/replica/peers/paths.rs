@@ -5,7 +5,6 @@ use crate::replica::runtime::Context;
 use crate::transport::LinkId;
 use crate::types::{Seat, Seats};
 use crate::wire::Message;
-use crate::wire::versions::HAS_PATHS;
 
 /// The seats to which one node has a link.
 #[derive(Clone, Copy, Default)]
@@ -37,7 +36,7 @@ impl Peers {
     }
 
     pub(crate) fn send_paths(&self, cx: &mut Context, link: LinkId) {
-        if cx.me.seat.is_some() && self.speaks(link, HAS_PATHS) {
+        if cx.me.seat.is_some() {
             let Paths { direct, relayed } = self.own_paths();
             let [direct, relayed] = [direct, relayed].map(|seats| seats.iter().collect());
             cx.outbox.send(&[link], &Message::Paths { direct, relayed });

@@ -111,19 +111,14 @@ impl Inquirer<'_> {
             };
             if is_first && entry.is_mutable() && pending.origin != Origin::Cluster && !self.id.is_system() {
                 let (generation, term) =
-                    (attempt.generation, self.has_witnesses(pending.origin).then_some(self.term));
+                    (attempt.generation, self.are_all_seats_linked().then_some(self.term));
                 pending.sent = Some(Box::new(Sent { generation, entry: entry.clone(), term, inquiry: None }));
             }
         }
     }
 
-    /// Whether all seats are linked. One of version 9 votes for a revision although it has accepted the end, and an
-    /// observer of that version does not know [`Outcome::Erased`].
-    fn has_witnesses(&self, origin: Origin) -> bool {
-        let links = self.electorate.voter_links();
-        let is_involved =
-            |link: &_| links.contains(link) || matches!(origin, Origin::Observer(own, _) if own == *link);
-        links.len() + 1 == self.electorate.seats().count() && !self.cx.of_version_9.iter().any(is_involved)
+    fn are_all_seats_linked(&self) -> bool {
+        self.electorate.voter_links().len() + 1 == self.electorate.seats().count()
     }
 
     /// Starts, repeats and concludes the inquiries of an attempt. Returns whether it had any.

@@ -110,8 +110,6 @@ pub(crate) struct Context {
     pub(crate) copying: Vec<(LinkId, Duration)>,
     pub(crate) probes: Probes,
     pub(crate) pace: Pace,
-    /// The links to peers of protocol version 9.
-    pub(crate) of_version_9: Vec<LinkId>,
 }
 
 impl Context {
@@ -257,7 +255,6 @@ impl Context {
             copying: Vec::new(),
             probes: Probes::new(rules),
             pace: Pace::default(),
-            of_version_9: Vec::new(),
             settings,
         }
     }

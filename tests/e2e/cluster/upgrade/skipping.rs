@@ -17,10 +17,10 @@ fn a_seat_that_was_upgraded_alone_is_refused_and_can_go_back() {
     cluster.node(1).seats(true, 3);
     old(format!("put kept 1 --at {}", cluster.address(1))).done();
     let refused = cli(&cluster, 1, "get kept");
-    assert!(refused.ended_by_error().contains("upgrade all seats to release 25931697"), "{refused:?}");
+    assert!(refused.ended_by_error().contains("each release up to 50c40b7e"), "{refused:?}");
 
     cluster.stop(3, Signal::SIGTERM);
-    cluster.start(3).logs("upgrade all seats to release 25931697");
+    cluster.start(3).logs("each release up to 50c40b7e");
     cluster.stop(3, Signal::SIGTERM);
     cluster.start_program(3, &before).seats(true, 3);
 

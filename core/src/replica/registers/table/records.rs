@@ -194,7 +194,7 @@ impl Records {
 
     /// The flagged leases of a user's entry, whose ends have to precede its next revision.
     pub(crate) fn ending(&self, rules: Rules, id: &KeyId, entry: &Entry) -> Vec<Lease> {
-        // Seats of version 9 vote all the same, so this must not hide the rules that cover for them from their tests.
+        // This check overlaps with two rules, and must not hide their absence from the mutation tests.
         let applies = !id.is_system()
             && !entry.is_tombstone()
             && rules.swap_must_be_in_force()

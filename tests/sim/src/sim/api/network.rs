@@ -56,7 +56,6 @@ pub(super) struct Conditions {
     regions: Option<usize>,
     /// The nodes that run the previous release.
     pub(super) older: BTreeSet<usize>,
-    older_version: u32,
     has_upgrade: bool,
     pub(super) paths: Taken,
     pub(super) is_lossy: bool,
@@ -82,7 +81,6 @@ impl Conditions {
             delays: scenario.delays,
             regions: scenario.regions,
             older: scenario.nodes().filter(|_| scenario.has_upgrade).collect(),
-            older_version: previous::version(seed),
             has_upgrade: scenario.has_upgrade,
             paths: Taken::default(),
             is_lossy: scenario.is_lossy,
@@ -141,7 +139,7 @@ impl Conditions {
         for message in &mut messages {
             self.paths.record_upgrade(message, has_older_seat);
             if is_older {
-                previous::translate(message, self.older_version).unwrap_or_else(|what| panic!("{what}"));
+                previous::translate(message).unwrap_or_else(|what| panic!("{what}"));
             }
         }
         write_frame(&messages)

@@ -1,7 +1,7 @@
 //! Nodes that are upgraded and downgraded. A node of the previous release names its protocol version in its Hello, and
 //! neither sends nor receives newer messages.
 
-use paxoskv_core::wire::{PROTOCOL, read_frame, write_frame};
+use paxoskv_core::wire::{OLDEST_PROTOCOL, PROTOCOL, read_frame, write_frame};
 
 use super::World;
 use crate::previous;
@@ -11,7 +11,7 @@ impl World {
     /// The protocol version of a process that starts now.
     pub(super) fn choose_version(&mut self, host: usize) -> u32 {
         if self.plan.upgrades && self.faulty && self.dice.of(Stream::Host(host)).chance(500) {
-            previous::version(self.plan.seed)
+            OLDEST_PROTOCOL
         } else {
             PROTOCOL
         }
@@ -28,8 +28,7 @@ impl World {
             return Ok(frame);
         }
         let mut messages = read_frame(&frame).map_err(|e| format!("a node sent a malformed frame: {e}"))?;
-        let version = previous::version(self.plan.seed);
-        messages.retain_mut(|message| previous::translate(message, version).is_ok());
+        messages.retain_mut(|message| previous::translate(message).is_ok());
         Ok(write_frame(&messages))
     }
 }
