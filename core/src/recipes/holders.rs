@@ -4,7 +4,7 @@ use crate::api::call::Call;
 use crate::api::{Consistency, Found, Listed, State};
 use crate::codec::{Reader, Writer};
 use crate::types::{Bucket, Error, Generation, Key, KeyId, Value};
-use crate::wire::{Op, Version};
+use crate::wire::Version;
 
 /// The system bucket for locks.
 pub(super) const BUCKET: &str = "$lock";

@@ -40,26 +40,14 @@ super::group::group! { $ epochs:
     heartbeats_of_one_roster: HeartbeatsOfOneRoster,
     /// A seat measures missed heartbeats only from when it began to vote in its epoch.
     grace_from_take_over: GraceFromTakeOver,
-    /// A compaction gives the failure detector time to end the sessions of a silent node.
-    compactions_await_suspicion: CompactionsAwaitSuspicion,
     /// The decision about an empty seat holds for the epoch in which it was made.
     fill_seats_by_epoch: FillSeatsByEpoch,
     /// A seat accepts a roster only while a quorum of it is linked and has caught up.
     roster_needs_quorum: RosterNeedsQuorum,
-    /// A spare whose replacement has lost to another roster requests it again at once.
-    spares_retry_each_epoch: SparesRetryEachEpoch,
-    /// A store is sent the rosters that it has missed before it is refused.
-    rosters_before_refusals: RostersBeforeRefusals,
-    /// A node that meets a seat of another cluster stops announcing the addresses of absent seats.
-    rivals_void_addresses: RivalsVoidAddresses,
     /// A backup is copied while a quorum is paused.
     pause_for_backup: PauseForBackup,
     /// A backup has no change from after its pause, however late it is read.
     backups_omit_later_changes: BackupsOmitLaterChanges,
-    /// TTL sessions are renewed during a pause.
-    renewals_pass_pauses: RenewalsPassPauses,
-    /// Seats keep acknowledging heartbeats while the epoch changes.
-    heartbeats_bridge_epochs: HeartbeatsBridgeEpochs,
     /// If the stores change, a seat acknowledges heartbeats for its old epoch only briefly.
     ///
     /// Counterexample: it and the removed store keep an owner's lock alive, while the other two seats end its session.

@@ -71,16 +71,6 @@ super::group::group! { $ leases:
     erase_what_was_seen: EraseWhatWasSeen,
     /// A heartbeat's age is measured from when it was sent, not from when it was acknowledged.
     heartbeats_from_sending: HeartbeatsFromSending,
-    /// A seat's new announcement ends the backoff of the nodes that dial it.
-    redial_announced: RedialAnnounced,
-    /// It also closes the links to that seat's previous run.
-    close_restarted: CloseRestarted,
-    /// An owner sends a heartbeat whenever it gains or loses a link to a seat.
-    heartbeats_follow_links: HeartbeatsFollowLinks,
-    /// Heartbeats are relayed to a seat until it acknowledges one directly.
-    relay_until_direct: RelayUntilDirect,
-    /// With the default session times, heartbeats count for longer while a quorum is slow.
-    heartbeats_are_extended: HeartbeatsAreExtended,
     /// A seat counts no silence during an extension that it has granted.
     extensions_delay_suspicion: ExtensionsDelaySuspicion,
     /// After a restart or a reconfiguration, a seat waits for every extension that may have been granted before.
@@ -94,28 +84,12 @@ super::group::group! { $ leases:
     /// Counterexample: the end of an episode is delayed. The seats grant the next one, the end arrives, and they
     /// restart.
     grants_match_the_episode: GrantsMatchTheEpisode,
-    /// When a link times out, its peer's silence counts from the last frame.
-    silence_from_last_frame: SilenceFromLastFrame,
     /// Silence never counts from before a relayed heartbeat, on whose acknowledgement the owner may rely.
     latest_contact_counts: LatestContactCounts,
-    /// An unconfirmed suspicion query is sent again at each check.
-    resend_suspicion_queries: ResendSuspicionQueries,
-    /// A seat confirms a suspicion even if only the querying seat has a quorum.
-    any_voter_confirms: AnyVoterConfirms,
-    /// Only a limited number of pauses of a seat restart one silence.
-    starved_seats_suspect: StarvedSeatsSuspect,
-    /// A clock's reading counts even if the query has been repeated since.
-    late_clock_replies_count: LateClockRepliesCount,
     /// A duration counts from the latest clock of a quorum.
     ///
     /// Counterexample: a seat whose clock is an hour behind puts a key for 30 minutes, which the others expire at once.
     durations_count_from_quorum: DurationsCountFromQuorum,
-    /// Timeouts and backoff last at least a few times as long as a quorum currently takes to reply.
-    ///
-    /// Counterexample: syncs take a second, and three seats outbid one another for ever to finish one swap.
-    timeouts_follow_pace: TimeoutsFollowPace,
-    /// A link's timeout grows if it expires before the Hello, or while the whole cluster is slow.
-    link_timeouts_grow: LinkTimeoutsGrow,
     /// The failure detector leaves TTL sessions alone.
     ttl_sessions_are_not_suspected: TtlSessionsAreNotSuspected,
     /// Renewals of TTL sessions leave no receipts.

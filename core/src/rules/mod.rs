@@ -7,19 +7,21 @@ mod epochs;
 mod group;
 mod leases;
 mod paxos;
+mod progress;
+mod requests;
 mod rooms;
-mod routing;
 mod swaps;
 mod switch;
 
 use epochs::epochs;
 use leases::leases;
 use paxos::paxos;
+use progress::progress;
+use requests::requests;
 use rooms::rooms;
-use routing::routing;
 use swaps::swaps;
 #[cfg_attr(not(feature = "broken-rules"), allow(unreachable_pub))]
 pub use switch::Rules;
 use switch::rules;
 
-paxos! { [epochs leases swaps routing rooms rules] }
+paxos! { [epochs leases swaps requests rooms progress rules] }

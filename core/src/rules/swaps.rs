@@ -9,8 +9,6 @@ super::group::group! { $ swaps:
     votes_flag_reads: VotesFlagReads,
     /// A read never returns a revision that only a minority accepted.
     finish_minority_revision: FinishMinorityRevision,
-    /// Any revision that was chosen after a request arrived can answer it, so that a busy key does not starve reads.
-    later_revisions_answer: LaterRevisionsAnswer,
     /// A lease check counts only acceptors that held the revision, or were asked after it was chosen.
     ///
     /// Counterexample: one acceptor replies, the lease ends, and a later swap is chosen. A second acceptor, which
@@ -43,8 +41,6 @@ super::group::group! { $ swaps:
     retire_unused_only: RetireUnusedOnly,
     /// Pages are retired only with a frozen quorum. Otherwise the other seats can still give a lease an entry.
     retire_when_frozen: RetireWhenFrozen,
-    /// Compactions retire pages of ended leases and earlier rosters. Otherwise stores grow under steady load.
-    compactions_retire: CompactionsRetire,
     /// A missing receipt means a loss only once the revision after the swap's own is chosen.
     receipts_after_next: ReceiptsAfterNext,
     /// A seat can tell the first try of a swap from a retry and from a repeated frame.
@@ -66,8 +62,6 @@ super::group::group! { $ swaps:
     ///
     /// Counterexample: a retry whose first try has won is told that it lost, and the change applies twice.
     hints_follow_a_loss: HintsFollowALoss,
-    /// Seats hold back swaps while a client with an earlier reservation waits.
-    swaps_take_turns: SwapsTakeTurns,
     /// An acceptor that has accepted the end of an entry votes for no revision of it, in any round.
     ///
     /// Counterexample: a seat that has missed an erase votes for a later set. Another finishes that, and its receipt

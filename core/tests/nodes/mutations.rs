@@ -2,15 +2,7 @@
 
 use paxoskv_core::{Rule, Rules};
 
-use crate::{busy_keys, restore, survey, ttl};
-
-#[test]
-fn rivals_void_addresses() {
-    assert!(
-        Rules::without(Rule::RivalsVoidAddresses)
-            .fail(survey::refuses_a_slow_cluster_at_the_address_of_a_former_seat)
-    );
-}
+use crate::{restore, ttl};
 
 #[test]
 fn ttl_from_sending() {
@@ -46,9 +38,4 @@ fn restore_skips_revisions() {
         Rules::without(Rule::RestoreSkipsRevisions)
             .fail(restore::no_version_from_after_the_backup_matches_a_value_of_the_restored_cluster)
     );
-}
-
-#[test]
-fn swaps_take_turns() {
-    assert!(Rules::without(Rule::SwapsTakeTurns).fail(busy_keys::assert_equal_shares));
 }

@@ -173,9 +173,7 @@ async fn use_leases(node: Cluster, name: String) {
 
 #[test]
 fn three_regions_take_one_round_trip() {
-    let schedule = || Regions::new("abc", ROUND_TRIP).assert_round_trips(1.2);
-    schedule();
-    assert!(Rules::without(Rule::ShareDistantVotes).fail(schedule));
+    Regions::new("abc", ROUND_TRIP).assert_round_trips(1.2);
     Regions::new("abc", ROUND_TRIP).compacted().assert_round_trips(1.2);
 }
 
@@ -187,9 +185,7 @@ fn five_seats_take_one_and_a_half_round_trips() {
 
 #[test]
 fn a_local_pair_never_waits_for_a_distant_seat() {
-    let schedule = || Regions::new("aab", FAR).assert_local(FAR);
-    schedule();
-    assert!(Rules::without(Rule::AvoidDetours).fail(schedule));
+    Regions::new("aab", FAR).assert_local(FAR);
     Regions::new("baa", 2 * FAR).compacted().assert_local(FAR);
 }
 
@@ -198,7 +194,6 @@ fn a_compaction_does_not_wait_for_a_distant_seat() {
     let schedule = || Regions::new("baa", FAR).assert_local_during_compactions();
     schedule();
     assert!(Rules::without(Rule::NearSeatsCompact).fail(schedule));
-    assert!(Rules::without(Rule::PausesFinishDistantVotes).fail(schedule));
     Regions::new("aab", FAR).assert_local_during_compactions();
 }
 

@@ -215,11 +215,7 @@ fn lock_on_slow_disk(settings: Settings) -> (bool, String) {
 
 #[test]
 fn a_lock_is_kept_on_a_slow_disk() {
-    fn schedule() {
-        assert_eq!(lock_on_slow_disk(Settings::default()), (true, String::new()));
-    }
-    schedule();
-    assert!(Rules::without(Rule::HeartbeatsAreExtended).fail(schedule));
+    assert_eq!(lock_on_slow_disk(Settings::default()), (true, String::new()));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use paxoskv_core::wire::{Message, Op, Outcome, Turn, write_frame};
 use paxoskv_core::{CallId, Effect, Entry, Error, Lease, RequestId, Roster, Value};
 
-use crate::rules::{needs, sent_by};
+use crate::rules::{holds, needs, sent_by};
 use paxoskv_support::stepped::{World, get, key, key_at, put};
 
 fn with_observer(world: World) -> World {
@@ -62,7 +62,7 @@ fn an_observer_without_samples_hedges() {
 
 #[test]
 fn a_seat_does_not_wait_for_the_seat_that_an_observer_has_left() {
-    needs!(SeatsProbeWithObservers, |world| survives_cut(&mut with_observer(world), 4));
+    holds(|world| survives_cut(&mut with_observer(world), 4));
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn new_requests_skip_a_slow_seat() {
 
 #[test]
 fn an_observer_leaves_a_seat_that_is_cut_off_from_the_others() {
-    needs!(ReportIsolation, |world| {
+    holds(|world| {
         let mut world = with_observer(world);
         world.arrives = Some(|from, to, _| from == 4 || to != 3);
         let call = put_at_3(&mut world, 4, 0);
@@ -88,7 +88,7 @@ fn an_observer_leaves_a_seat_that_is_cut_off_from_the_others() {
 
 #[test]
 fn nothing_is_hedged_when_all_seats_are_late() {
-    needs!(SlowNeedsWitnesses, |world| {
+    holds(|world| {
         let mut world = world.begin();
         world.distant = Some((1, 100));
         let call = put_at_3(&mut world, 1, 0);
@@ -132,7 +132,7 @@ fn a_long_value_is_hedged_only_if_its_seat_is_silent() {
     let call = world.call(4, put(&key_at(3), &"x".repeat(100_000), Vec::new()), None);
     assert!(is_prompt(&mut world, call));
 
-    needs!(BusyIsNotSlow, |world| {
+    holds(|world| {
         let mut world = with_observer(world);
         world.slow = Some((4, 125));
         let call = world.call(4, put(&key_at(3), &"x".repeat(100_000), Vec::new()), None);
@@ -143,7 +143,7 @@ fn a_long_value_is_hedged_only_if_its_seat_is_silent() {
 
 #[test]
 fn a_pause_of_the_whole_machine_makes_no_seat_slow() {
-    needs!(OwnPauseIsOneStep, |world| {
+    holds(|world| {
         let mut world = world.begin();
         world.distant = Some((3, 20));
         let call = put_at_3(&mut world, 1, 0);
@@ -156,7 +156,7 @@ fn a_pause_of_the_whole_machine_makes_no_seat_slow() {
 
 #[test]
 fn a_seat_that_recovers_is_used_again_but_not_at_once() {
-    needs!(SlowSeatsStaySlow, |world| {
+    holds(|world| {
         let mut world = world.begin();
         report_isolated(&mut world, 3, 1);
         world.frame(2, 1, write_frame(&[Message::Probe {}]));
@@ -171,7 +171,7 @@ fn a_seat_that_recovers_is_used_again_but_not_at_once() {
 
 #[test]
 fn a_call_does_not_circle_among_the_seats() {
-    needs!(HedgesAreLimited, |world| {
+    holds(|world| {
         let mut world = with_observer(world);
         world.arrives = Some(|_, _, message| !matches!(message, Message::Request { .. }));
         put_at_3(&mut world, 4, 0);
@@ -195,7 +195,7 @@ fn a_lock_is_acquired_and_released_without_its_home_seat() {
 
 #[test]
 fn a_queued_put_keeps_its_place() {
-    needs!(WaitersKeepTheirPlace, |world| {
+    holds(|world| {
         let mut world = with_observer(world);
         lock(&mut world, 1, 1);
         lock(&mut world, 4, 2);
@@ -220,7 +220,7 @@ fn a_slow_seat_keeps_its_links_and_sessions() {
 
 #[test]
 fn an_inconclusive_read_does_not_wait_for_a_silent_seat() {
-    needs!(NoWaitForStragglers, |world| {
+    holds(|world| {
         let mut world = world.begin();
         world.arrives = Some(|from, to, _| (from, to) == (3, 2));
         put_at_3(&mut world, 3, 0);
@@ -232,7 +232,7 @@ fn an_inconclusive_read_does_not_wait_for_a_silent_seat() {
 
 #[test]
 fn a_rejected_ballot_does_not_wait_for_a_silent_seat() {
-    needs!(NoWaitForStragglers, |world| {
+    holds(|world| {
         let mut world = world.begin();
         // Seat 3 prepares a key of seat 1, which only seat 2 learns of.
         report_isolated(&mut world, 1, 3);
@@ -246,7 +246,7 @@ fn a_rejected_ballot_does_not_wait_for_a_silent_seat() {
 
 #[test]
 fn distant_rivals_without_a_home_seat_do_not_duel() {
-    needs!(RivalsGetARoundTrip, |mut world| {
+    holds(|mut world| {
         world.distant = Some((2, 60));
         let mut world = world.begin();
         world.kill(3);
@@ -258,7 +258,7 @@ fn distant_rivals_without_a_home_seat_do_not_duel() {
 
 #[test]
 fn a_forwarding_seat_learns_the_decision_of_a_rival_that_it_cannot_reach() {
-    needs!(HomeRelaysDecisions, |world| {
+    holds(|world| {
         let mut world = world.begin();
         world.unlink(1, 2);
         world.arrives = Some(|from, _, message| from != 3 || !matches!(message, Message::Accept { .. }));
@@ -281,7 +281,7 @@ fn a_call_sent_while_all_seats_are_slow_moves_when_one_recovers() {
 
 #[test]
 fn an_isolated_seat_delays_an_observers_ballot_once() {
-    needs!(IsolatedSeatsWait, |world| {
+    holds(|world| {
         let mut world = with_observer(world);
         world.arrives = Some(|_, to, _| to != 2);
         world.frame(4, 2, write_frame(&[Message::Probe {}]));

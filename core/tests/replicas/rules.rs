@@ -23,6 +23,11 @@ macro_rules! needs {
 }
 pub(crate) use needs;
 
+/// Asserts that a schedule succeeds.
+pub(crate) fn holds(schedule: fn(World) -> bool) {
+    assert!(schedule(World::default()));
+}
+
 /// The same seats, with this floor, follow. No time passes.
 fn turn(world: &mut World, floor: u64) {
     let next = NextRoster { floor: Generation(floor), ..NextRoster::resized(&world.status(1), 3) };
@@ -138,7 +143,7 @@ fn a_cluster_is_not_handed_to_seats_that_are_gone() {
 
 #[test]
 fn a_store_that_was_away_hears_that_it_was_taken_out() {
-    needs!(RostersBeforeRefusals, |world| {
+    holds(|world| {
         let mut world = world.begin();
         world.kill(3);
         assert!(take_out(&mut world, 3));
@@ -177,7 +182,7 @@ fn the_number_of_a_forgotten_change_is_not_used_again() {
 
 #[test]
 fn a_replacement_that_lost_to_a_compaction_is_requested_again_at_once() {
-    needs!(SparesRetryEachEpoch, |mut world| {
+    holds(|mut world| {
         world.settings.auto_replace = Some(Duration::from_secs(1));
         let mut world = world.begin();
         let lost = world.holder(1, 3);
@@ -197,7 +202,7 @@ fn a_replacement_that_lost_to_a_compaction_is_requested_again_at_once() {
 
 #[test]
 fn a_dead_holder_loses_its_key_between_frequent_compactions() {
-    needs!(CompactionsAwaitSuspicion, |mut world| {
+    holds(|mut world| {
         world.settings.session_grace = Duration::from_secs(3);
         (world.settings.keep_names, world.settings.keep_names_for) = (0, Duration::from_secs(1));
         let mut world = world.begin();

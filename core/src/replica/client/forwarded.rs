@@ -145,9 +145,7 @@ impl Call {
     /// sleeps would otherwise wait minutes before it repeats a lost request.
     pub(super) fn record_timeout(&mut self, cx: &Context) {
         let awake = cx.now.saturating_sub(self.created).saturating_sub(self.asleep);
-        let counts = self.timeouts < ALWAYS_COUNTED
-            || awake >= seat_timeout(&self.op, self.timeouts)
-            || !cx.rules.sleep_lengthens_no_timeout();
+        let counts = self.timeouts < ALWAYS_COUNTED || awake >= seat_timeout(&self.op, self.timeouts);
         // A call that all seats have refused has no link, and its delay does not count as a timeout.
         self.timeouts = self.timeouts.saturating_add((counts && self.link.is_some()).into());
     }

@@ -150,7 +150,6 @@ impl Remote {
         if is_exempt
             || matches!(call.op, Op::End { .. } | Op::List { waits: false, .. })
             || id.0 >= FIRST_INTERNAL
-            || !cx.rules.retries_have_a_window()
             || self.window.admits(id, cx.now.saturating_sub(call.created))
         {
             return self.send(cx, electorate, id);
@@ -201,7 +200,7 @@ impl Remote {
             // One paused seat must not use up a short TTL.
             timeout = timeout.min(left / 2);
         }
-        if call.timeouts > 0 && cx.rules.retries_are_spread() {
+        if call.timeouts > 0 {
             timeout += Duration::from_millis(number % SPREAD_MS);
         }
         cx.timers.set(cx.after(timeout), Timer::TryAnotherSeat(id));
@@ -278,7 +277,7 @@ impl Remote {
             if let Some(call) = self.calls.get_mut(&id)
                 && call.link.is_some_and(|link| cx.probes.is_slow(link))
                 && is_hedgeable(cx, &call.op, call.since)
-                && (call.hedges + 1 < seats.len() || !cx.rules.hedges_are_limited())
+                && call.hedges + 1 < seats.len()
                 && call.unbound.is_none()
             {
                 call.hedges += 1;

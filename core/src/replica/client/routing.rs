@@ -175,7 +175,7 @@ pub(super) fn is_hedgeable(cx: &Context, op: &Op, since: Duration) -> bool {
     let is_recent = || cx.now.saturating_sub(since) < SETTLED_AFTER;
     match op {
         op if value_length(op) > FRAME => is_recent(),
-        Op::Put { turn: Some(_), .. } => is_recent() || !cx.rules.waiters_keep_their_place(),
+        Op::Put { turn: Some(_), .. } => is_recent(),
         // A write with a TTL waits for it.
         Op::Report { report: Report::Usage } => true,
         Op::Attached { .. } | Op::Names { .. } | Op::Combine {} | Op::List { .. } | Op::Range { .. } => true,

@@ -102,7 +102,7 @@ impl Replica {
         {
             return;
         }
-        if self.peers.refuses_store(cx, &self.membership, &hello) && cx.rules.rosters_before_refusals() {
+        if self.peers.refuses_store(cx, &self.membership, &hello) {
             // The peer has to learn who holds its seat, or it would retry for ever.
             bootstrap::send_rosters(cx, &self.membership, self.registers.records(), link, &hello);
         }

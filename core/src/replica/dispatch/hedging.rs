@@ -48,7 +48,7 @@ impl Replica {
             let (links, _) = electorate.probed();
             // Change number 0 starts no catch-up.
             cx.outbox.send(links, &Message::Ping { number: millis(cx.now), learned: 0 });
-            if !electorate.may_vote() && cx.rules.seats_probe_with_observers() {
+            if !electorate.may_vote() {
                 cx.outbox.send(links, &Message::Probe {});
             }
         }
@@ -86,8 +86,7 @@ impl Replica {
         // Voters have a timeout for what they forward, but an observer cannot tell a stall from a held lock.
         let is_stalled = cx.pace.is_stalled(cx.now, cx.probes.round_trip())
             && electorate.may_vote()
-            && electorate.voters().iter().all(|(_, voter)| *voter != link)
-            && cx.rules.report_stalled_quorum();
+            && electorate.voters().iter().all(|(_, voter)| *voter != link);
         if is_stalled || cx.probes.is_isolated() {
             self.cx.outbox.send(&[link], &Message::Isolated {});
         }

@@ -105,7 +105,7 @@ impl Replica {
         self.tick_quotas();
         self.expire_rows();
         let electorate = self.peers.electorate();
-        if electorate.may_vote() && electorate.has_quorum() && self.cx.rules.voters_take_calls_back() {
+        if electorate.may_vote() && electorate.has_quorum() {
             self.take_back_calls(false);
         }
         let cx = &mut self.cx;

@@ -126,7 +126,6 @@ fn key(encoded: Vec<u8>) -> KeyId {
 pub(super) fn is_enabled(cx: &Context) -> bool {
     let Settings { session_grace, suspend_after, .. } = Settings::default();
     (cx.settings.session_grace, cx.settings.suspend_after) == (session_grace, suspend_after)
-        && cx.rules.heartbeats_are_extended()
 }
 
 /// A heartbeat, and how much later it counts at this seat.

@@ -114,7 +114,7 @@ impl CompactionHandler<'_> {
             lower.filter(|(_, link)| !cx.probes.is_detour(*link) || !cx.rules.near_seats_compact()).count();
         let mut wait = interval.saturating_add(max_pause(cx).saturating_mul(4)).saturating_mul(rank as u32);
         // A new epoch restarts the grace, so frequent compactions would let a dead holder keep its locks.
-        if misses_an_owner && cx.rules.compactions_await_suspicion() {
+        if misses_an_owner {
             wait = wait
                 .saturating_add(cx.settings.session_grace.saturating_add(max_pause(cx)).saturating_mul(2));
         }

@@ -185,11 +185,11 @@ impl Pause {
         epoch: Epoch,
         catch_up: &CatchUp,
     ) {
-        if self.requests.iter().all(|request| request.is_acknowledged) || registers.has_undecided(cx.rules) {
+        if self.requests.iter().all(|request| request.is_acknowledged) || registers.has_undecided() {
             return;
         }
         // This seat's proposals can still be chosen while other seats accept.
-        let is_proposing = registers.attempts.is_proposing(cx.rules, registers.records());
+        let is_proposing = registers.attempts.is_proposing(registers.records());
         // A frozen seat depends on the next roster. If one was accepted earlier and one of its stores is lost, it can
         // neither be finished nor replaced.
         let next = NextRoster::register(epoch);
@@ -204,10 +204,7 @@ impl Pause {
                 continue;
             }
             if request.step == Step::Freeze {
-                debug_assert!(
-                    !registers.has_undecided(cx.rules),
-                    "a seat is frozen only once it has drained"
-                );
+                debug_assert!(!registers.has_undecided(), "a seat is frozen only once it has drained");
                 self.frozen_since.get_or_insert(cx.now);
                 store.freeze(cx.rules, epoch);
             }
@@ -226,8 +223,7 @@ impl Pause {
         let Message::Accept { query, ref register, ballot, ref entry } = *message else { return true };
         let holds = |request: &Request| request.is_holding() || request.step == Step::Freeze;
         let is_held = (self.requests.iter().any(holds) || self.is_frozen()) && cx.rules.pause_for_backup();
-        let is_renewal =
-            || entry.revision() > 0 && register.id.is_in(SESSIONS) && cx.rules.renewals_pass_pauses();
+        let is_renewal = || entry.revision() > 0 && register.id.is_in(SESSIONS);
         if !is_held || is_renewal() || Bootstrap::ends_epoch(&register.id).is_some() {
             return true;
         }

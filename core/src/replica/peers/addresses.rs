@@ -148,15 +148,11 @@ impl Peers {
     fn reconnect(&mut self, cx: &mut Context, membership: &Membership, claim: Claim) {
         let is_older = |old: Claim| old.store == claim.store && old.opening < claim.opening;
         for link in self.seat_links() {
-            if self.hello(link).and_then(|hello| hello.claim).is_some_and(is_older)
-                && cx.rules.close_restarted()
-            {
+            if self.hello(link).and_then(|hello| hello.claim).is_some_and(is_older) {
                 self.close(cx, membership, link, CloseReason::restarted());
             }
         }
-        if cx.rules.redial_announced() {
-            cx.outbox.output(Output::Dial(Vec::new()));
-        }
+        cx.outbox.output(Output::Dial(Vec::new()));
     }
 
     fn record_and_forward(&mut self, cx: &mut Context, from: Option<LinkId>, latest: SeatAddresses) {
@@ -169,7 +165,7 @@ impl Peers {
     /// clients then wait for those addresses, and notice the conflict.
     pub(super) fn doubt_addresses(&mut self, cx: &Context, membership: &Membership, hello: &Hello) {
         let is_rival = hello.cluster_id.is_some() && hello.cluster_id != membership.cluster_id();
-        if is_rival && cx.rules.rivals_void_addresses() {
+        if is_rival {
             self.doubts_until = Some(cx.after(DOUBT));
         }
     }

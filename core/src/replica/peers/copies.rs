@@ -227,9 +227,6 @@ impl Peers {
             if peer.claim == rival.claim {
                 return self.record_conflict(cx, membership, Conflict { run: peer, rival, stops_both: true });
             }
-            if !cx.rules.close_restarted() {
-                return;
-            }
             // If that process still runs, it dials again.
             self.close(cx, membership, link, CloseReason::restarted());
         }

@@ -67,7 +67,6 @@ impl Electorate {
                 membership.overlap,
             )
         };
-        let bridges = rules.heartbeats_bridge_epochs();
         Self {
             own: me.seat,
             may_vote,
@@ -75,8 +74,8 @@ impl Electorate {
             may_bootstrap: membership.may_bootstrap(),
             is_cluster_id_durable: membership.durable_cluster_id().is_some(),
             epoch: membership.epoch(),
-            session_quorum: if may_vote { Some(quorum) } else { session_quorum.filter(|_| bridges) },
-            overlap: overlap.filter(|_| bridges),
+            session_quorum: if may_vote { Some(quorum) } else { session_quorum },
+            overlap,
             seats: membership.seats(),
             quorum,
             up,

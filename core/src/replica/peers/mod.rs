@@ -252,7 +252,7 @@ impl Peers {
         }
         // A peer whose link broke gets the whole grace period to reconnect, and so does one that is known to be alive.
         let timed_out = !old.attested && cx.now >= old.heard.saturating_add(shortest_timeout(&cx.settings));
-        let silent_since = if timed_out && cx.rules.silence_from_last_frame() { old.heard } else { cx.now };
+        let silent_since = if timed_out { old.heard } else { cx.now };
         cx.emit(Event::LinkLost(link, old.hello.clone(), silent_since));
         self.review(cx, membership);
     }
@@ -292,7 +292,7 @@ impl Peers {
         let from = self.links.get_mut(&link)?;
         if from.hello.is_some() {
             from.heard = cx.now;
-        } else if from.successor.is_none() && cx.rules.link_timeouts_grow() {
+        } else if from.successor.is_none() {
             // The wait for the `Hello` is the only estimate until the first pong. A successor's wait is no latency.
             from.round_trip = cx.now.saturating_sub(from.up_since);
         }

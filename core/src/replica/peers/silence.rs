@@ -85,7 +85,7 @@ impl Peers {
             }
             _ => None,
         };
-        if let Some((factor, needed)) = grown.filter(|_| cx.rules.link_timeouts_grow()) {
+        if let Some((factor, needed)) = grown {
             *factor = needed.clamp(*factor, MAX_FACTOR);
             self.grown_until = Some(cx.after(GROWTH_PERIOD));
         }

@@ -17,12 +17,12 @@ pub(crate) fn forwards(cx: &Context, entry: &Entry, home: LinkId) -> bool {
 
 /// Whether a request finishes another seat's ballot at once. A read would only find that it has to be finished.
 pub(crate) fn request_finishes_for(cx: &Context, proposer: LinkId) -> bool {
-    cx.probes.is_slow(proposer) && cx.rules.finish_for_slow_seats()
+    cx.probes.is_slow(proposer)
 }
 
 /// Whether a pause finishes another seat's ballots instead of waiting for its announcements.
 pub(crate) fn pause_finishes_for(cx: &Context, proposer: LinkId) -> bool {
-    cx.probes.is_detour(proposer) && cx.rules.pauses_finish_distant_votes()
+    cx.probes.is_detour(proposer)
 }
 
 /// Whether votes for a forwarder are worth the messages.

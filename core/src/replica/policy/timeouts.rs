@@ -42,8 +42,7 @@ pub(crate) fn extends_forward(cx: &Context, home: LinkId, length: usize, since: 
 /// The wait before the first ballot for an observer. An isolated seat may still be able to send, and would outbid the
 /// seat to which its observers move. So it waits until they can have cancelled their requests.
 pub(crate) fn before_observers_ballot(cx: &Context) -> Option<Duration> {
-    (cx.probes.is_isolated() && cx.rules.isolated_seats_wait())
-        .then(|| cx.probes.round_trip().saturating_add(cx.settings.backoff))
+    cx.probes.is_isolated().then(|| cx.probes.round_trip().saturating_add(cx.settings.backoff))
 }
 
 /// The wait for a proposer to announce its decision, after which a voter finishes the ballot.

@@ -77,7 +77,7 @@ impl Spare {
         let (last, epoch, count) = self.requested.unwrap_or_default();
         let voters = peers.electorate().voter_links();
         // A request has lost if another roster, such as that of a compaction, has ended its epoch.
-        let is_open = count > 0 && (epoch == membership.epoch() || !cx.rules.spares_retry_each_epoch());
+        let is_open = count > 0 && epoch == membership.epoch();
         if voters.is_empty() || is_open && cx.now < last.saturating_add(request_timeout(cx, count - 1)) {
             return;
         }

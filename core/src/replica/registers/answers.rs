@@ -166,7 +166,7 @@ pub(super) fn answer_from_quorum(
     if entry.is_tombstone() {
         return Vec::new(); // Requests wait until its lease has ended.
     }
-    attempt.record_fresh(rules, reader.fresh_from(rules, entry));
+    attempt.record_fresh(reader.fresh_from(rules, entry));
     let check = |entry: &Entry| {
         if entry.is_permanent() { LeaseCheck::InForce } else { reader.check_leases(rules, entry) }
     };

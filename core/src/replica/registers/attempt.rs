@@ -361,10 +361,9 @@ impl Attempt {
     }
 
     /// Records that `revision` had not been replaced when the current query was sent.
-    pub(super) fn record_fresh(&mut self, rules: Rules, revision: u64) {
+    pub(super) fn record_fresh(&mut self, revision: u64) {
         for pending in self.pending.iter_mut().filter(|pending| pending.joined < self.query) {
-            let earlier = pending.fresh_from.filter(|_| rules.later_revisions_answer());
-            pending.fresh_from = Some(earlier.map_or(revision, |earlier| earlier.min(revision)));
+            pending.fresh_from = Some(pending.fresh_from.map_or(revision, |earlier| earlier.min(revision)));
         }
     }
 

@@ -14,7 +14,6 @@ use crate::paxos::QueryId;
 use crate::replica::policy::queue::Place;
 use crate::replica::policy::quota::InFlight;
 use crate::replica::runtime::{Context, Origin, Sender, Slot};
-use crate::rules::Rules;
 use crate::sorted::{Gather, Map, Set, Table, sort_by};
 use crate::transport::LinkId;
 use crate::types::{Entry, Generation, KeyId, Lease, Seat, Seats};
@@ -111,11 +110,11 @@ impl Attempts {
     }
 
     /// Whether a ballot of this seat is in progress or about to be retried, and a pause has to wait for it.
-    pub(crate) fn is_proposing(&self, rules: Rules, records: &Records) -> bool {
+    pub(crate) fn is_proposing(&self, records: &Records) -> bool {
         self.slots.iter().any(|slot| {
             self.get(*slot)
                 .is_some_and(|attempt| matches!(attempt.stage, Stage::Proposing { .. } | Stage::BackingOff))
-                && !records.get(*slot).is_some_and(|record| record.ignores_pause(rules))
+                && !records.get(*slot).is_some_and(|record| record.ignores_pause())
         })
     }
 

@@ -242,7 +242,7 @@ impl Registers {
         slot: Slot,
         generation: Generation,
     ) {
-        let Some(attempt) = self.attempts.get_mut(slot).filter(|_| cx.rules.home_relays_decisions()) else {
+        let Some(attempt) = self.attempts.get_mut(slot) else {
             return;
         };
         let (forwarders, records) = (attempt.forwarders, &self.table.records);
@@ -339,9 +339,9 @@ impl Registers {
     }
 
     /// Whether this store holds a vote that may be chosen, and for which a pause has to wait.
-    pub(crate) fn has_undecided(&self, rules: Rules) -> bool {
+    pub(crate) fn has_undecided(&self) -> bool {
         let mut votes = self.undecided.iter(self.records(), &self.attempts);
-        votes.any(|(_, record)| !record.ignores_pause(rules))
+        votes.any(|(_, record)| !record.ignores_pause())
     }
 
     /// Fixes a view of all keys for a backup, and returns its number.

@@ -169,7 +169,7 @@ impl ProposerHandler<'_> {
 
     /// A key with a promise may have votes, which a drain has to finish.
     fn passes_pause(&self, record: &KeyRecord, step: &Step) -> bool {
-        record.ignores_pause(self.cx.rules)
+        record.ignores_pause()
             || matches!(step, Step::Read(_) | Step::Yield(_))
             || matches!(step, Step::Ballot(_)) && record.held().promised().is_some()
     }

@@ -86,7 +86,7 @@ impl ReplyHandler<'_> {
                     return self.attempts.end_leases(self.cx, &mut self.table.records, slot, &[lease]);
                 }
                 match base {
-                    Some(base) => attempt.record_fresh(rules, base.revision()),
+                    Some(base) => attempt.record_fresh(base.revision()),
                     None => answer_absent(self.cx, attempt, number),
                 }
                 let revision = base.map_or(0, |base| base.revision().saturating_add(1));
@@ -231,9 +231,7 @@ impl ReplyHandler<'_> {
     fn limit_wait(&mut self, slot: Slot) {
         let delay = self.backoff(slot).saturating_add(timeouts::STRAGGLERS);
         let at = self.cx.after(delay);
-        if let Some(attempt) = self.attempts.running_mut(slot).filter(|attempt| attempt.due > Some(at))
-            && self.cx.rules.no_wait_for_stragglers()
-        {
+        if let Some(attempt) = self.attempts.running_mut(slot).filter(|attempt| attempt.due > Some(at)) {
             if matches!(attempt.stage, Stage::Proposing { .. }) {
                 attempt.record_collision();
             }
@@ -253,7 +251,7 @@ impl ReplyHandler<'_> {
         let Some(attempt) = self.attempts.running(slot) else { return Duration::ZERO };
         let transfer = (weight(&self.table.records, slot) > 1).then(|| cx.now.saturating_sub(attempt.since));
         let has_rival = match attempt.stage {
-            Stage::Proposing { .. } => cx.rules.rivals_get_a_round_trip(),
+            Stage::Proposing { .. } => true,
             Stage::Reading { .. } => false,
             _ => self.table.records.get(slot).is_some_and(|record| record.held().accepted().is_some()),
         };

@@ -142,7 +142,7 @@ impl UndecidedVotes {
             if let Some(record) = records.get(slot)
                 && let Some(version) = record.held().voted_version()
                 && record.held().promised().is_some_and(|ballot| ballot.seat == proposer)
-                && !record.ignores_pause(cx.rules)
+                && !record.ignores_pause()
                 && attempts.get(slot).is_none()
             {
                 attempts.join(cx, records, slot, version.generation, Origin::Cluster, Goal::Finish(version));

@@ -211,7 +211,6 @@ impl Probes {
             seat.isolated.is_some_and(|(first, last)| last >= first + least)
         };
         self.seats.iter().any(|seat| seat.link == link && (seat.is_outside || is_lasting(seat)))
-            && self.rules.leave_stranded_seats()
     }
 
     pub(crate) fn mark_outside(&mut self, is_outside: impl Fn(LinkId) -> bool) {
@@ -220,9 +219,7 @@ impl Probes {
 
     /// Whether this is a seat that cannot reach a quorum.
     pub(crate) fn is_isolated(&self) -> bool {
-        self.is_voter
-            && (self.lacks_answers || self.seats.len() < self.witnesses)
-            && self.rules.report_isolation()
+        self.is_voter && (self.lacks_answers || self.seats.len() < self.witnesses)
     }
 
     /// The usual round-trip time to the farthest seat that is not slow.
@@ -261,7 +258,6 @@ impl Probes {
     /// Whether a seat is known to be so far away that a round trip costs more than a few messages.
     pub(crate) fn is_distant(&self, link: LinkId) -> bool {
         (WORTHWHILE..Distance::UNKNOWN.time).contains(&self.distance(link))
-            && self.rules.share_distant_votes()
     }
 
     /// Whether one round trip to a seat takes clearly longer than two to the nearest healthy quorum or, for a node
@@ -269,9 +265,7 @@ impl Probes {
     pub(crate) fn is_detour(&self, link: LinkId) -> bool {
         let far = self.distance(link);
         let is_near = |seat: &&Probed| seat.slow_since.is_none() && 2 * seat.distance.time + WORTHWHILE < far;
-        far > WORTHWHILE
-            && self.seats.iter().filter(is_near).count() >= self.needed()
-            && self.rules.avoid_detours()
+        far > WORTHWHILE && self.seats.iter().filter(is_near).count() >= self.needed()
     }
 
     /// How many other seats this node needs for a request.
@@ -328,7 +322,7 @@ impl Probes {
     }
 
     fn record_delay(&mut self, now: Micros, delay: Micros) {
-        if delay > OVERLOAD && self.rules.overload_is_not_slow() {
+        if delay > OVERLOAD {
             self.respite_until = self.respite_until.max(now + (4 * delay).min(MAX_RESPITE));
         }
     }
@@ -339,7 +333,7 @@ impl Probes {
         let cycle_started = *self.cycle_started.get_or_insert(now);
         let due = self.due.take_if(|due| *due <= now)?;
         // Between probes, the timer can be set to a time in the past.
-        let expected = if self.grace.is_some() && self.rules.own_pause_is_one_step() { due } else { now };
+        let expected = if self.grace.is_some() { due } else { now };
         self.record_delay(now, now - expected.min(cycle_started));
         let Some(grace) = &mut self.grace else {
             if self.is_requested {
@@ -347,7 +341,7 @@ impl Probes {
             }
             return Some(ProbeTask::Review);
         };
-        if grace.steps_left > 1 && (self.rules.own_pause_is_one_step() || now < due + grace.step * 2) {
+        if grace.steps_left > 1 {
             grace.steps_left -= 1;
             self.due = Some(now + grace.step);
             return None;
@@ -356,7 +350,7 @@ impl Probes {
             self.due = Some(now + grace.step);
             return None;
         }
-        let lacks_witnesses = !self.has_witnesses() && self.rules.slow_needs_witnesses();
+        let lacks_witnesses = !self.has_witnesses();
         let was_late = |seat: &Probed| seat.is_awaited() && seat.latest > seat.distance.time + QUEUED;
         let backlog_until = self.started + self.quorum_distance().map_or(0, micros) + BACKLOG_GRACE;
         if self.received >= BACKLOG
@@ -422,7 +416,6 @@ impl Probes {
     /// the last probe.
     pub(crate) fn record_pong(&mut self, now: Duration, link: LinkId, sent: Duration) -> bool {
         let (at, sent, started) = (micros(now), micros(sent), self.started - self.started % 1_000);
-        let hold = if self.rules.slow_seats_stay_slow() { HOLD } else { 0 };
         let latest = at.saturating_sub(sent.max(self.resumed));
         let Some(seat) = self.seat(link) else { return false };
         if !std::mem::take(&mut seat.has_reported) {
@@ -432,7 +425,7 @@ impl Probes {
         let usual = seat.round_trip.map_or(took, |usual| took.min(usual + usual / 8 + 2_000));
         (seat.round_trip, seat.latest) = (Some(usual), latest);
         seat.distance.record(at, took);
-        seat.slow_since.take_if(|since| at >= *since + hold && took <= usual + usual / 8 + PROBE_AFTER);
+        seat.slow_since.take_if(|since| at >= *since + HOLD && took <= usual + usual / 8 + PROBE_AFTER);
         if sent >= started && std::mem::take(&mut seat.is_silent) && self.grace.is_some() {
             if self.seats.iter().filter(|seat| !seat.is_silent).count() == self.witnesses {
                 self.record_delay(at, took - usual);
@@ -447,7 +440,6 @@ impl Probes {
         if let Some(grace) = &mut self.grace
             && self.seats.iter().any(|seat| seat.link == link && seat.is_awaited())
             && self.due <= Some(micros(now) + grace.step)
-            && self.rules.busy_is_not_slow()
         {
             grace.steps_left = 2 * STEPS;
         }

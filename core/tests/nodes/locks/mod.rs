@@ -210,16 +210,9 @@ fn links_outlast_a_ping_interval_above_the_peer_timeout() {
 }
 
 #[test]
-fn each_rule_is_needed() {
-    let cases: [(Rule, fn()); 7] = [
-        (Rule::RedialAnnounced, a_holder_keeps_its_lock_through_rolling_restarts),
-        (Rule::CloseRestarted, a_holder_keeps_its_lock_through_rolling_restarts),
-        (Rule::HeartbeatsFollowLinks, a_holder_keeps_its_lock_through_a_brief_loss_of_the_quorum),
-        (Rule::RelayUntilDirect, one_working_link_keeps_a_lock_even_if_a_heartbeat_is_lost),
-        (Rule::LatestContactCounts, one_working_link_keeps_a_lock_even_if_a_heartbeat_is_lost),
-        (Rule::SilenceFromLastFrame, a_silent_holder_is_replaced_within_three_seconds),
-        (Rule::ResendSuspicionQueries, lost_suspicion_queries_delay_failover_by_one_check),
-    ];
-    let survivors: Vec<_> = cases.iter().filter(|(rule, test)| !Rules::without(*rule).fail(*test)).collect();
-    assert!(survivors.is_empty(), "{survivors:?}");
+fn silence_counts_from_the_latest_contact() {
+    assert!(
+        Rules::without(Rule::LatestContactCounts)
+            .fail(one_working_link_keeps_a_lock_even_if_a_heartbeat_is_lost)
+    );
 }

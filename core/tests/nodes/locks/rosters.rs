@@ -48,5 +48,4 @@ fn holders_keep_their_locks_through_a_resize() {
     let results = cases.into_iter().map(|(sizes, time)| (sizes, time, losers(sizes, time)));
     let failures: Vec<_> = results.filter(|(.., losers)| !losers.is_empty()).collect();
     assert!(failures.is_empty(), "{failures:?}");
-    assert!(Rules::without(Rule::HeartbeatsBridgeEpochs).fail(|| assert!(losers((3, 5), 150).is_empty())));
 }

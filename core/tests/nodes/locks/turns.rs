@@ -190,19 +190,15 @@ fn a_failed_seat_soon_loses_its_turn() {
 
 #[test]
 fn a_turn_that_nobody_takes_expires() {
-    fn schedule() {
-        let mut site = Site::new();
-        let held = site.run(site.at(1).lock("a")).unwrap();
-        site.lose(|message| matches!(message, Message::Waiting { oldest: None, .. }));
-        site.run(site.at(2).lock("a").timeout(Duration::from_millis(100))).unwrap_err();
-        site.run(held.release()).unwrap();
-        for limit in [1_000, 50] {
-            let guard = site.run(site.at(1).lock("a").timeout(Duration::from_millis(limit)).try_now());
-            site.run(guard.unwrap().unwrap().release()).unwrap();
-        }
+    let mut site = Site::new();
+    let held = site.run(site.at(1).lock("a")).unwrap();
+    site.lose(|message| matches!(message, Message::Waiting { oldest: None, .. }));
+    site.run(site.at(2).lock("a").timeout(Duration::from_millis(100))).unwrap_err();
+    site.run(held.release()).unwrap();
+    for limit in [1_000, 50] {
+        let guard = site.run(site.at(1).lock("a").timeout(Duration::from_millis(limit)).try_now());
+        site.run(guard.unwrap().unwrap().release()).unwrap();
     }
-    schedule();
-    assert!(Rules::without(Rule::LockTurnsExpire).fail(schedule));
 }
 
 #[test]

@@ -20,14 +20,23 @@ use world::{Delays, MS, SECOND, World};
 const SLOW: [(u64, u64); 8] =
     [(0, 150), (0, 600), (0, 1_200), (0, 2_000), (300, 0), (150, 2_000), (2_000, 0), (2_000, 2_000)];
 
+/// The seeds and delays with which a schedule runs.
+fn cases() -> impl Iterator<Item = (u64, Delays)> {
+    let delays = SLOW.map(|(one_way, sync)| Delays { one_way: one_way * MS, sync: sync * MS, cpu: 0 });
+    (0..2).flat_map(move |seed| delays.map(|delays| (seed, delays)))
+}
+
+fn holds_at_any_pace(schedule: impl Fn(World, Delays) -> bool) {
+    let fails = |(seed, delays): &(u64, Delays)| !schedule(World::new(Rules::default(), *seed), *delays);
+    let failures: Vec<_> = cases().filter(fails).collect();
+    assert!(failures.is_empty(), "{failures:?}");
+}
+
 /// Asserts that a schedule succeeds with all delays, and fails with some if `rule` is disabled.
 fn needs(rule: Rule, schedule: impl Fn(World, Delays) -> bool) {
-    let delays = SLOW.map(|(one_way, sync)| Delays { one_way: one_way * MS, sync: sync * MS, cpu: 0 });
-    let mut cases = (0..2).flat_map(|seed| delays.map(|delays| (seed, delays)));
-    let fails = |rules, (seed, delays)| !schedule(World::new(rules, seed), delays);
-    let failures: Vec<_> = cases.clone().filter(|case| fails(Rules::default(), *case)).collect();
-    assert!(failures.is_empty(), "{failures:?}");
-    assert!(cases.any(|case| fails(Rules::without(rule), case)), "it does not need {rule:?}");
+    holds_at_any_pace(&schedule);
+    let fails = |(seed, delays)| !schedule(World::new(Rules::without(rule), seed), delays);
+    assert!(cases().any(fails), "it does not need {rule:?}");
 }
 
 /// A sudden delay can close the links, so this waits for new ones.
@@ -148,7 +157,7 @@ fn a_dead_holder_loses_its_lock_if_only_one_seat_has_a_quorum() {
 #[test]
 fn a_dead_holder_loses_its_lock_although_the_seats_keep_pausing() {
     use paxoskv_support::stepped::World;
-    crate::rules::needs!(StarvedSeatsSuspect, |world| {
+    crate::rules::holds(|world| {
         let mut world = world.begin();
         world.open_session(3);
         world.call(3, put(&key("lock"), "held", vec![world.session.unwrap().lease()]), None);
@@ -164,7 +173,7 @@ fn a_dead_holder_loses_its_lock_although_the_seats_keep_pausing() {
 
 #[test]
 fn an_observer_finds_the_only_seat_that_has_a_quorum() {
-    needs(Rule::LeaveStrandedSeats, |mut world, delays| {
+    holds_at_any_pace(|mut world, delays| {
         world.begin(5);
         world.cut(2, 3);
         [4, 5].into_iter().for_each(|node| world.kill(node));
@@ -175,24 +184,20 @@ fn an_observer_finds_the_only_seat_that_has_a_quorum() {
 
 #[test]
 fn an_observer_leaves_seats_whose_only_quorum_has_a_hung_disk() {
-    let succeeds = |rules| {
-        let mut world = World::new(rules, 0);
-        world.begin(5);
-        world.cut(2, 3);
-        world.kill(4);
-        world.hung = Some(5);
-        let lock = |n| create(&key(&format!("lock {n}")), n, Some(Turn::Last));
-        let calls: Vec<_> = (0..8).map(|n| world.call(6, lock(n))).collect();
-        world.finish(&calls, 20 * SECOND)
-    };
-    assert!(succeeds(Rules::default()));
-    assert!(!succeeds(Rules::without(Rule::ReportStalledQuorum)));
+    let mut world = World::new(Rules::default(), 0);
+    world.begin(5);
+    world.cut(2, 3);
+    world.kill(4);
+    world.hung = Some(5);
+    let lock = |n| create(&key(&format!("lock {n}")), n, Some(Turn::Last));
+    let calls: Vec<_> = (0..8).map(|n| world.call(6, lock(n))).collect();
+    assert!(world.finish(&calls, 20 * SECOND));
 }
 
 #[test]
 fn a_new_seat_executes_the_call_that_no_other_seat_has_answered() {
     use paxoskv_support::stepped::World;
-    crate::rules::needs!(VotersTakeCallsBack, |mut world| {
+    crate::rules::holds(|mut world| {
         [1, 2].into_iter().for_each(|seat| world.start(seat));
         world.link_all(&[1, 2]);
         world.pass(3);
@@ -229,7 +234,7 @@ fn a_full_seat_does_not_deny_a_write_that_it_had_forwarded() {
 #[test]
 fn a_session_without_a_ttl_opens_and_is_not_suspended_again() {
     for node in [1, 4] {
-        needs(Rule::HeartbeatsAreExtended, |mut world, delays| {
+        holds_at_any_pace(|mut world, delays| {
             world.begin(3);
             slow_down(&mut world, delays);
             world.input(node, Input::OpenSession { call: CallId(u64::MAX), timeout: None });
@@ -244,7 +249,7 @@ fn a_session_without_a_ttl_opens_and_is_not_suspended_again() {
 
 #[test]
 fn a_slow_cluster_links_and_bootstraps() {
-    needs(Rule::LinkTimeoutsGrow, |mut world, delays| {
+    holds_at_any_pace(|mut world, delays| {
         world.delays = delays;
         world.begin(3);
         world.run(4, put(&key("key"), "first", Vec::new()), 20)
@@ -260,7 +265,6 @@ fn attested_links_outwait_a_round_trip_of_ten_peer_timeouts() {
         world.run(4, put(&key("key"), "first", Vec::new()), 20)
     };
     (0..4).for_each(|seed| assert!(succeeds(Rules::default(), seed), "seed {seed}"));
-    assert!(!succeeds(Rules::without(Rule::LinkTimeoutsGrow), 0));
 }
 
 #[test]
@@ -307,7 +311,6 @@ fn distant_seats_compact_without_suspending_a_session() {
     let cases =
         [120, 170, 1_000].map(|delay| [(delay, 4, None), (delay, 3, Some(1)), (delay, 4, Some(3))]).concat();
     cases.iter().for_each(|case| assert!(succeeds(Rules::default(), *case), "{case:?}"));
-    assert!(!cases.iter().all(|case| succeeds(Rules::without(Rule::HeartbeatsBridgeEpochs), *case)));
 }
 
 #[test]
@@ -354,55 +357,43 @@ fn burst_fits(rules: Rules, node: u8, cpu: u64, limit: usize) -> bool {
 fn retries_add_no_load_to_starved_cpus() {
     assert!(burst_fits(Rules::default(), 1, 2 * MS, 7_500));
     assert!(burst_fits(Rules::default(), 4, 2 * MS, 9_000));
-    for rule in [Rule::TimeoutsFollowPace, Rule::OverloadIsNotSlow] {
-        assert!(!burst_fits(Rules::without(rule), 1, 2 * MS, 7_500), "{rule:?}");
-    }
+    assert!(!burst_fits(Rules::without(Rule::TimeoutsFollowPace), 1, 2 * MS, 7_500));
 }
 
 #[test]
 fn a_burst_that_overflows_the_outbox_is_not_retried_as_a_burst() {
-    let finishes = |rules: Rules| {
-        let mut world = World::new(rules.with_max_waiting(16 << 10), 1);
-        world.begin(3);
-        let puts = (0..100).map(|n| put(&key(&n.to_string()), &"x".repeat(2_000), Vec::new()));
-        let calls: Vec<_> = puts.map(|put| world.call(4, put)).collect();
-        world.finish(&calls, 30 * SECOND)
-    };
-    assert!(finishes(Rules::default()));
-    assert!(!finishes(Rules::without(Rule::RetriesAreSpread)));
+    let mut world = World::new(Rules::default().with_max_waiting(16 << 10), 1);
+    world.begin(3);
+    let puts = (0..100).map(|n| put(&key(&n.to_string()), &"x".repeat(2_000), Vec::new()));
+    let calls: Vec<_> = puts.map(|put| world.call(4, put)).collect();
+    assert!(world.finish(&calls, 30 * SECOND));
 }
 
 #[test]
 fn a_lost_request_is_soon_repeated_after_many_sleeps() {
-    let finishes = |rules: Rules| {
-        let mut world = World::new(rules, 1);
-        world.attested = true; // These links outlast a sleep.
-        world.begin(3);
-        world.loses_requests = true;
-        let call = world.call(4, get(&key("key")));
-        for _ in 0..20 {
-            world.now += 600 * SECOND;
-            world.pass(SECOND);
-        }
-        world.loses_requests = false;
-        world.finish(&[call], 40 * SECOND)
-    };
-    assert!(finishes(Rules::default()));
-    assert!(!finishes(Rules::without(Rule::SleepLengthensNoTimeout)));
+    let mut world = World::new(Rules::default(), 1);
+    world.attested = true; // These links outlast a sleep.
+    world.begin(3);
+    world.loses_requests = true;
+    let call = world.call(4, get(&key("key")));
+    for _ in 0..20 {
+        world.now += 600 * SECOND;
+        world.pass(SECOND);
+    }
+    world.loses_requests = false;
+    assert!(world.finish(&[call], 40 * SECOND));
 }
 
 /// Each new link repeats all queries, so the links must stop closing.
 #[test]
 fn a_burst_finishes_although_turns_outlast_the_peer_timeout() {
     assert!(burst_fits(Rules::default(), 1, 10 * MS, 20_000));
-    assert!(!burst_fits(Rules::without(Rule::LinkTimeoutsGrow), 1, 10 * MS, 20_000));
 }
 
 /// The limit includes about 5,000 pings and echoes, which are sent by the clock.
 #[test]
 fn an_observer_does_not_repeat_a_burst_that_has_closed_its_links() {
     assert!(burst_fits(Rules::default(), 4, 10 * MS, 20_000));
-    assert!(!burst_fits(Rules::without(Rule::RetriesHaveAWindow), 4, 10 * MS, 20_000));
 }
 
 #[test]

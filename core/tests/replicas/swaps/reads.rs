@@ -3,7 +3,7 @@
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 
 use super::{SwapSteps, erasable, is_decision, replace, retry, swap, version, with_key};
-use crate::rules::{needs, sent_by};
+use crate::rules::{holds, needs, sent_by};
 use paxoskv_support::stepped::{World, get, key_at};
 
 #[test]
@@ -31,7 +31,7 @@ fn a_revision_that_was_read_does_not_vanish() {
 
 #[test]
 fn a_busy_key_does_not_starve_a_slow_reader() {
-    needs!(LaterRevisionsAnswer, |world| {
+    holds(|world| {
         let mut world = with_key(world);
         (world.slow_disk, world.slow) = (Some(2), Some((3, 1_000)));
         let read = world.call(3, get(&key_at(1)), None);
@@ -83,7 +83,7 @@ fn a_watcher_is_notified_of_a_swap() {
 
 #[test]
 fn a_revision_of_a_slow_seat_is_finished_at_once() {
-    needs!(FinishForSlowSeats, |world| {
+    holds(|world| {
         let mut world = with_key(world);
         world.arrives = Some(|_, _, message| !is_decision(message));
         world.call(1, swap(0, 1), None);

@@ -8,7 +8,7 @@ use paxoskv_core::wire::{Message, Op, TtlTimer, write_frame};
 use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, Roster, SessionId};
 
 use super::{SwapSteps, version};
-use crate::rules::needs;
+use crate::rules::{holds, needs};
 use paxoskv_support::stepped::{World, get};
 
 const SESSION: SessionId =
@@ -188,7 +188,7 @@ fn an_observer_renews_within_a_second_whichever_seat_is_paused() {
 
 #[test]
 fn a_session_is_renewed_in_every_step_of_a_pause() {
-    needs!(RenewalsPassPauses, |world| {
+    holds(|world| {
         let mut world = with_session(world);
         let query = QueryId { opening: Opening(1), number: 1_000 };
         let pause = |step| Message::Pause { query, step };

@@ -152,7 +152,7 @@ impl Incarnations {
         }
         let heard = known.map_or(Duration::ZERO, |known| known.heard);
         let (since, [oldest, .., latest]) = (heard.max(self.counting_since).max(connected), self.resumed);
-        let is_starved = since < oldest && cx.rules.starved_seats_suspect();
+        let is_starved = since < oldest;
         Some(cx.now.saturating_sub(if is_starved { oldest } else { since.max(latest) }))
     }
 

@@ -207,9 +207,7 @@ impl FailureDetector {
     /// its number, so that replies on slow links still count. Older replies must be given again.
     fn resend_query(&mut self, cx: &mut Context, electorate: &Electorate, incarnation: Incarnation) {
         let Some(asked) = self.queries.get_mut(&incarnation) else { return };
-        if cx.now >= asked.sent.saturating_add(cx.settings.look_every().max(cx.recent_pace()))
-            && cx.rules.resend_suspicion_queries()
-        {
+        if cx.now >= asked.sent.saturating_add(cx.settings.look_every().max(cx.recent_pace())) {
             asked.sent = cx.now;
             let oldest = cx.now.saturating_sub(asked.timeout(cx, Duration::ZERO));
             asked.replies.retain(|reply| reply.received > oldest);

@@ -305,7 +305,7 @@ impl Sessions {
 
     /// Sends a heartbeat at once. The last one may have been lost with a link, and a new seat may complete a quorum.
     pub(crate) fn seats_changed(&mut self, cx: &mut Context, electorate: &Electorate) {
-        if !self.open.is_empty() && (self.suspended || cx.rules.heartbeats_follow_links()) {
+        if !self.open.is_empty() {
             self.send_heartbeat(cx, electorate);
         }
     }
@@ -325,7 +325,7 @@ impl Sessions {
     ) {
         self.schedule.record_reply(cx, link);
         if let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number)
-            && (electorate.claimant(seat) == Some(link) || !cx.rules.relay_until_direct())
+            && electorate.claimant(seat) == Some(link)
         {
             heartbeat.direct.insert(seat);
         }

@@ -238,11 +238,7 @@ impl Line {
     ) -> [Option<Announcement>; 2] {
         self.until = None;
         requests.iter_mut().for_each(|request| request.place_mut().is_held = false);
-        let first_swap = cx
-            .rules
-            .swaps_take_turns()
-            .then(|| self.order_swaps(cx, electorate, queues, key, requests))
-            .flatten();
+        let first_swap = self.order_swaps(cx, electorate, queues, key, requests);
         if key.learned.is_none() && cx.rules.seats_take_turns() {
             self.order_puts(cx, electorate, queues, key, requests, first_swap);
         }

@@ -257,9 +257,6 @@ impl Rivals {
 
 /// A seat has to learn that it is next, and may have to read and run both phases.
 fn time_to_win(cx: &Context, link: Option<LinkId>) -> Duration {
-    if !cx.rules.lock_turns_expire() {
-        return RETENTION;
-    }
     let is_slow = link.is_none_or(|link| cx.avoids(link));
     let round_trip = link.map_or_else(|| cx.probes.round_trip(), |link| cx.probes.round_trip_to(link));
     let margin = if is_slow { SLOW_SEAT_MARGIN } else { cx.settings.retry_after };

@@ -80,9 +80,8 @@ impl KeyRecord {
     }
 
     /// Whether this key's ballots go on during a pause: those for a roster, and for the revisions of a TTL session.
-    pub(crate) fn ignores_pause(&self, rules: Rules) -> bool {
-        self.is_roster()
-            || self.id.is_in(SESSIONS) && self.held.newest_learned().is_some() && rules.renewals_pass_pauses()
+    pub(crate) fn ignores_pause(&self) -> bool {
+        self.is_roster() || self.id.is_in(SESSIONS) && self.held.newest_learned().is_some()
     }
 
     /// Whether no component refers to the record, and it has no unwritten change.
