@@ -2,53 +2,20 @@
 //!
 //! A key is looked up once for each message. From then on it is identified by its [`Slot`].
 //!
-//! Seven types own the state:
-//!
-//! | Type | Owns |
+//! | Directory | Contains |
 //! |---|---|
-//! | [`Table`] | Each key's acceptor state, the ended leases, and what has to be written to disk |
-//! | [`Attempts`] | For each key with pending requests: these requests, the current query, and the retry timer |
-//! | [`UndecidedVotes`] | Votes that this seat finishes itself unless it learns their outcome |
-//! | [`Fences`] | The round-0 ballots that restarted seats have fenced off |
-//! | [`Queues`] | The places of other seats in the [queue](super::policy::queue), which only delays requests |
-//! | [`Sweep`] | The scan for vacant keys that compaction can delete |
-//! | [`Standbys`] | The links of a room's standbys, which are sent this seat's decisions |
+//! | [`roles`] | The acceptor, the proposer and the learner, which change the other two |
+//! | [`in_flight`] | Pending requests, the attempts that serve them, and what they are told |
+//! | [`stored`] | The acceptor's durable state |
 //!
-//! Four handlers implement the roles of Paxos. Each borrows only the state that it needs:
-//!
-//! | Handler | Role |
-//! |---|---|
-//! | [`AcceptorHandler`] | Answers Prepare, Accept, Read and Fence |
-//! | [`LearnerHandler`] | Records chosen entries and ended leases |
-//! | [`ProposerHandler`] | Decides an attempt's next step, and sends its queries |
-//! | [`ReplyHandler`] | Counts the acceptors' replies |
-//!
-//! [`inquiry`] settles the writes whose entries have ended. The order of requests, routes, timeouts and the quota come
-//! from [`policy`](super::policy), on which agreement does not depend.
+//! The order of requests, routes, timeouts and the quota come from [`policy`](super::policy), on which agreement does
+//! not depend.
 
-mod acceptor;
-mod answers;
-mod attempt;
-mod attempts;
-mod end_waiters;
-mod fences;
-mod inquiry;
-mod learner;
-mod passengers;
-mod proposer;
-mod queueing;
-mod replies;
-pub(crate) mod rosters;
-mod sent;
-mod shared_votes;
-mod standbys;
-mod swap;
-mod sweep;
-mod table;
-mod tally;
+mod in_flight;
+mod roles;
+mod stored;
 #[cfg(test)]
 mod tests;
-mod undecided;
 
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
@@ -65,22 +32,25 @@ use crate::transport::LinkId;
 use crate::types::{Entry, Error, Generation, KeyId, KeyVersion, Lease, Register, Seat, Value};
 use crate::wire::{Announcement, Message};
 
-use acceptor::AcceptorHandler;
-pub(crate) use acceptor::Query;
-use attempt::Admission;
-pub(crate) use attempt::{Attempt, Goal, retain};
-pub(crate) use attempts::Attempts;
-use fences::Fences;
-use learner::LearnerHandler;
-use proposer::ProposerHandler;
-pub(crate) use replies::Reply;
-use replies::ReplyHandler;
-use standbys::Standbys;
-pub(crate) use swap::Swap;
-pub(crate) use sweep::{Sweep, Vacant};
-pub(crate) use table::{Cut, Journal, KEYS_PER_BATCH, Records, Row, Table, Writes, last_change_key};
-pub(crate) use tally::Vote;
-use undecided::UndecidedVotes;
+pub(crate) use in_flight::attempt::Attempt;
+pub(crate) use in_flight::attempts::Attempts;
+use in_flight::pending::Admission;
+pub(crate) use in_flight::pending::{Goal, retain};
+use in_flight::queueing;
+pub(crate) use in_flight::swap::Swap;
+pub(crate) use in_flight::tally::Vote;
+use in_flight::undecided::UndecidedVotes;
+use roles::acceptor::AcceptorHandler;
+pub(crate) use roles::acceptor::Query;
+use roles::learner::LearnerHandler;
+use roles::proposer::ProposerHandler;
+pub(crate) use roles::replies::Reply;
+use roles::replies::ReplyHandler;
+use roles::standbys::Standbys;
+use stored::fences::Fences;
+pub(crate) use stored::rosters;
+pub(crate) use stored::sweep::{Sweep, Vacant};
+pub(crate) use stored::table::{Cut, Journal, KEYS_PER_BATCH, Records, Row, Table, Writes, last_change_key};
 
 /// The most deadlines whose ends a seat proposes at a time, and the most ends that it relays.
 const MAX_ENDING: usize = 512;

@@ -1,7 +1,7 @@
 //! Work that grows with the store is spread over batches.
 
 use super::super::MAX_ENDING;
-use super::super::table::KEYS_PER_BATCH;
+use super::super::stored::table::KEYS_PER_BATCH;
 use super::*;
 use crate::replica::runtime::Slot;
 

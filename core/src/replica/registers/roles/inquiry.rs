@@ -14,18 +14,17 @@
 //!
 //! Otherwise the write fails with `LeaseEnded`.
 
-use std::time::Duration;
-
-use super::attempt::{Attempt, Goal, Pending};
-use super::sent::{Inquiry, Question, Sent};
-use super::swap::Fate;
-use super::table::Records;
 use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
 use crate::replica::policy::timeouts;
+use crate::replica::registers::in_flight::attempt::Attempt;
+use crate::replica::registers::in_flight::pending::Goal;
+use crate::replica::registers::in_flight::sent::{Inquiry, Question, Sent};
+use crate::replica::registers::in_flight::swap::Fate;
+use crate::replica::registers::stored::table::Records;
 use crate::replica::runtime::{Context, Event, Origin};
-use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, Seat, Seats, Span, page_of};
-use crate::wire::{Horizons, Message, Outcome};
+use crate::types::{Entry, Generation, KeyId, Lease, Register, Seats, Span, page_of};
+use crate::wire::{Message, Outcome};
 
 /// How often a question for all seats is repeated before a silent one counts as failed.
 const MAX_REPEATS: u8 = 3;
@@ -40,56 +39,11 @@ enum Verdict {
 
 /// Records the writes that leave this seat, and runs their inquiries.
 pub(super) struct Inquirer<'a> {
-    pub(super) cx: &'a mut Context,
-    pub(super) electorate: &'a Electorate,
-    pub(super) records: &'a Records,
-    pub(super) id: &'a KeyId,
-    pub(super) term: u64,
-}
-
-impl Pending {
-    /// Whether it waits for an inquiry. It is neither proposed nor answered meanwhile.
-    pub(super) fn is_in_doubt(&self, current: Generation) -> bool {
-        self.sent.as_ref().is_some_and(|sent| sent.generation < current || sent.inquiry.is_some())
-    }
-
-    /// Whether it is a put whose own latch has ended after it was sent.
-    pub(super) fn may_be_erased(&self, records: &Records) -> bool {
-        self.sent.is_some()
-            && self.entry().is_some_and(|own| records.has_ended(&Lease::own_latch(own.request)))
-    }
-
-    /// The query of its inquiry, and when that is repeated.
-    pub(super) fn inquiry(&self) -> Option<(u64, Duration)> {
-        self.sent.as_ref()?.inquiry.as_ref().map(|inquiry| (inquiry.query, inquiry.repeat_at))
-    }
-
-    /// Settles the fate of its write, if `chosen` is the entry that it competes with.
-    pub(super) fn settle(&mut self, generation: Generation, chosen: &Entry) {
-        if let Goal::Swap(swap) = &mut self.goal {
-            swap.settle(generation, chosen);
-            self.sent.take_if(|_| swap.fate == Fate::Lost);
-        } else {
-            self.sent.take_if(|sent| sent.generation == generation && sent.entry.request != chosen.request);
-        }
-    }
-
-    /// Counts a reply, if it is to this request's inquiry.
-    pub(super) fn count_reply(&mut self, cx: &mut Context, query: u64, from: Seat, flagged: &[Lease]) {
-        let Some(sent) = &mut self.sent else { return };
-        let (asked, written) = (sent.asked(), sent.entry.first_version_in(sent.generation));
-        let Some(inquiry) = sent.inquiry.as_mut().filter(|inquiry| inquiry.query == query) else { return };
-        inquiry.replied.insert(from);
-        // Each seat speaks only for itself here.
-        inquiry.is_forgotten |=
-            Horizons::of_flags(flagged).is_some_and(|horizons| horizons.own >= Horizon(written));
-        for lease in asked.into_iter().filter(|lease| flagged.contains(lease)) {
-            inquiry.is_flagged = true;
-            if inquiry.question == Question::Leases {
-                cx.emit(Event::Unused(lease));
-            }
-        }
-    }
+    pub(in super::super) cx: &'a mut Context,
+    pub(in super::super) electorate: &'a Electorate,
+    pub(in super::super) records: &'a Records,
+    pub(in super::super) id: &'a KeyId,
+    pub(in super::super) term: u64,
 }
 
 impl Inquirer<'_> {

@@ -9,11 +9,11 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::attempt::Goal;
 use super::attempts::Attempts;
-use super::table::{KeyRecord, Records};
+use super::pending::Goal;
 use crate::replica::peers::Electorate;
 use crate::replica::policy::timeouts::{self, Awaited};
+use crate::replica::registers::stored::table::{KeyRecord, Records};
 use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Map, Set};
@@ -52,13 +52,13 @@ impl Queued {
 }
 
 /// The cost of a ballot for a key: 1, and 1 more for each 64 KiB of the accepted value that promises carry.
-pub(super) fn weight(records: &Records, slot: Slot) -> usize {
+pub(in super::super) fn weight(records: &Records, slot: Slot) -> usize {
     let accepted = records.get(slot).and_then(|record| record.held().accepted());
     1 + accepted.map_or(0, |(_, entry)| entry.value.cbor().len() >> 16)
 }
 
 impl UndecidedVotes {
-    pub(super) fn add(&mut self, slot: Slot, deadline: Duration) {
+    pub(in super::super) fn add(&mut self, slot: Slot, deadline: Duration) {
         self.queue.push_back(Queued { slot, deadline, since: None, extensions: 0, revision: u64::MAX });
     }
 
@@ -70,7 +70,7 @@ impl UndecidedVotes {
     }
 
     /// Drops decided votes from the front. At their deadlines, each would cost a cache miss and might wake the node.
-    pub(super) fn drop_decided(&mut self, rules: Rules, records: &Records) {
+    pub(in super::super) fn drop_decided(&mut self, rules: Rules, records: &Records) {
         while self.queue.front().is_some_and(|queued| queued.unfinished(rules, records).is_none()) {
             self.queue.pop_front();
         }
@@ -81,12 +81,12 @@ impl UndecidedVotes {
     }
 
     /// Keys among which are all with an undecided vote, or with a tombstone whose lease has not ended.
-    pub(super) fn slots(&self, attempts: &Attempts) -> impl Iterator<Item = Slot> {
+    pub(in super::super) fn slots(&self, attempts: &Attempts) -> impl Iterator<Item = Slot> {
         self.queue.iter().map(|queued| queued.slot).chain(attempts.slots().iter().copied())
     }
 
     /// The keys with a vote that may be chosen. A key can appear more than once.
-    pub(super) fn iter<'a>(
+    pub(in super::super) fn iter<'a>(
         &'a self,
         records: &'a Records,
         attempts: &'a Attempts,
@@ -107,7 +107,7 @@ impl UndecidedVotes {
     }
 
     /// Makes the votes on the keys of one home seat due now, and returns their registers.
-    pub(super) fn expedite(
+    pub(in super::super) fn expedite(
         &mut self,
         now: Duration,
         records: &Records,
@@ -131,7 +131,7 @@ impl UndecidedVotes {
     }
 
     /// Starts an attempt for each of a proposer's votes that a pause waits for, unless another seat has outbid it.
-    pub(super) fn finish_for(
+    pub(in super::super) fn finish_for(
         &self,
         cx: &Context,
         proposer: Seat,
@@ -151,7 +151,7 @@ impl UndecidedVotes {
     }
 
     /// Starts an attempt for each vote that is still undecided at its deadline.
-    pub(super) fn finish_due(
+    pub(in super::super) fn finish_due(
         &mut self,
         cx: &Context,
         electorate: &Electorate,

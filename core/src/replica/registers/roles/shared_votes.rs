@@ -9,13 +9,14 @@
 //! The home seat asks for these votes by following its Accept with `ShareVote`. They carry the acceptors' lease flags.
 
 use super::acceptor::AcceptorHandler;
-use super::attempt::{Attempt, Pending, Stage};
 use super::learner::LearnerHandler;
-use super::tally::Vote;
 use crate::paxos::Tally;
 use crate::replica::peers::Electorate;
 use crate::replica::policy::queue::Rivals;
 use crate::replica::policy::routes;
+use crate::replica::registers::in_flight::attempt::{Attempt, Stage};
+use crate::replica::registers::in_flight::pending::Pending;
+use crate::replica::registers::in_flight::tally::Vote;
 use crate::replica::runtime::{Context, Event, Sender, Slot};
 use crate::types::{KeyId, Register, Seat};
 use crate::wire::Message;

@@ -6,13 +6,14 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::attempt::{Admission, Attempt, Goal, Pending, Stage, Votes, retain};
+use super::attempt::{Attempt, Stage};
 use super::end_waiters::EndWaiters;
-use super::expected;
-use super::table::Records;
+use super::pending::{Admission, Goal, Pending, Votes, retain};
 use crate::paxos::QueryId;
 use crate::replica::policy::queue::Place;
 use crate::replica::policy::quota::InFlight;
+use crate::replica::registers::expected;
+use crate::replica::registers::stored::table::Records;
 use crate::replica::runtime::{Context, Origin, Sender, Slot};
 use crate::sorted::{Gather, Map, Set, Table, sort_by};
 use crate::transport::LinkId;
@@ -32,7 +33,7 @@ pub(crate) struct Attempts {
     /// One item for each attempt whose `due` is set.
     timers: Set<(Duration, Slot)>,
     end_waiters: EndWaiters,
-    /// The term of [inquiries](super::inquiry). It rises when the seats change, or a link to one starts or ends.
+    /// The term of [inquiries](crate::replica::registers::roles::inquiry). It rises when the seats change, or a link to one starts or ends.
     term: u64,
     in_flight: InFlight,
     may_skip_phase_1: bool,
@@ -45,27 +46,27 @@ impl Attempts {
         self.by_slot.get(&slot).map(Box::as_ref)
     }
 
-    pub(super) fn get_mut(&mut self, slot: Slot) -> Option<&mut Attempt> {
+    pub(in super::super) fn get_mut(&mut self, slot: Slot) -> Option<&mut Attempt> {
         self.by_slot.get_mut(&slot).map(Box::as_mut)
     }
 
     #[track_caller]
-    pub(super) fn running(&self, slot: Slot) -> Option<&Attempt> {
+    pub(in super::super) fn running(&self, slot: Slot) -> Option<&Attempt> {
         expected(self.get(slot))
     }
 
     #[track_caller]
-    pub(super) fn running_mut(&mut self, slot: Slot) -> Option<&mut Attempt> {
+    pub(in super::super) fn running_mut(&mut self, slot: Slot) -> Option<&mut Attempt> {
         expected(self.get_mut(slot))
     }
 
     /// The keys that have an attempt, in no particular order.
-    pub(super) fn slots(&self) -> &[Slot] {
+    pub(in super::super) fn slots(&self) -> &[Slot] {
         &self.slots
     }
 
     /// The same in listing order, so that behaviour does not depend on which slots the keys happen to have.
-    pub(super) fn sorted_slots(&self, records: &Records) -> Vec<Slot> {
+    pub(in super::super) fn sorted_slots(&self, records: &Records) -> Vec<Slot> {
         let mut all = self.slots.clone();
         sort_by(&mut all, |one, other| records.id(*one).cmp(&records.id(*other)));
         all
@@ -77,7 +78,7 @@ impl Attempts {
     }
 
     /// Lets the replies to an attempt's current inquiries find it.
-    pub(super) fn index_inquiries(&mut self, slot: Slot) {
+    pub(in super::super) fn index_inquiries(&mut self, slot: Slot) {
         let Some(attempt) = self.by_slot.get_mut(&slot) else { return };
         attempt.inquiries.drain(..).for_each(|query| _ = self.queries.remove(&query));
         for (query, _) in attempt.pending.iter().filter_map(Pending::inquiry) {
@@ -86,7 +87,7 @@ impl Attempts {
         }
     }
 
-    pub(super) fn term(&self) -> u64 {
+    pub(in super::super) fn term(&self) -> u64 {
         self.term
     }
 
@@ -104,7 +105,7 @@ impl Attempts {
     }
 
     /// The keys that are being finished in the background.
-    pub(super) fn finishing(&self) -> impl Iterator<Item = Slot> {
+    pub(in super::super) fn finishing(&self) -> impl Iterator<Item = Slot> {
         let finishes = |attempt: &Attempt| attempt.pending.iter().any(Pending::finishes);
         self.slots.iter().copied().filter(move |slot| self.get(*slot).is_some_and(finishes))
     }
@@ -119,7 +120,7 @@ impl Attempts {
     }
 
     /// Whether any attempt has a timeout that follows the cluster's pace.
-    pub(super) fn is_waiting(&self) -> bool {
+    pub(in super::super) fn is_waiting(&self) -> bool {
         self.by_slot.values().any(|attempt| !matches!(attempt.stage, Stage::Idle | Stage::Waiting))
     }
 
@@ -128,22 +129,22 @@ impl Attempts {
         self.may_skip_phase_1 = true;
     }
 
-    pub(super) fn may_skip_phase_1(&self) -> bool {
+    pub(in super::super) fn may_skip_phase_1(&self) -> bool {
         self.may_skip_phase_1
     }
 
-    pub(super) fn is_paused(&self) -> bool {
+    pub(in super::super) fn is_paused(&self) -> bool {
         self.is_paused
     }
 
-    pub(super) fn set_paused(&mut self, records: &Records, is_paused: bool) {
+    pub(in super::super) fn set_paused(&mut self, records: &Records, is_paused: bool) {
         if std::mem::replace(&mut self.is_paused, is_paused) && !is_paused {
             self.wake_all(records);
         }
     }
 
     /// Adds a request to a key's attempt, in the newest generation that this store knows.
-    pub(super) fn submit(
+    pub(in super::super) fn submit(
         &mut self,
         cx: &Context,
         records: &mut Records,
@@ -156,7 +157,7 @@ impl Attempts {
     }
 
     /// Adds a request to a key's attempt, which is created or moved to `generation` if necessary.
-    pub(super) fn join(
+    pub(in super::super) fn join(
         &mut self,
         cx: &Context,
         records: &mut Records,
@@ -201,7 +202,7 @@ impl Attempts {
     }
 
     /// Removes a request from its attempt. The attempt ends when it next advances, if nothing else needs it.
-    pub(super) fn cancel(&mut self, records: &Records, id: &KeyId, origin: Origin) {
+    pub(in super::super) fn cancel(&mut self, records: &Records, id: &KeyId, origin: Origin) {
         let Some(slot) = records.find(id) else { return };
         let Some(attempt) = self.get_mut(slot) else { return };
         for requests in [&mut attempt.pending, &mut attempt.queued] {
@@ -212,7 +213,7 @@ impl Attempts {
     }
 
     /// Ends an attempt, and closes its key.
-    pub(super) fn remove(&mut self, records: &mut Records, slot: Slot) {
+    pub(in super::super) fn remove(&mut self, records: &mut Records, slot: Slot) {
         let Some(attempt) = expected(self.by_slot.remove(&slot)) else {
             return;
         };
@@ -247,7 +248,7 @@ impl Attempts {
         self.woken.push_back(slot);
     }
 
-    pub(super) fn wake_all(&mut self, records: &Records) {
+    pub(in super::super) fn wake_all(&mut self, records: &Records) {
         let all = self.sorted_slots(records);
         self.woken.extend(all);
     }
@@ -265,7 +266,7 @@ impl Attempts {
     }
 
     /// Schedules an attempt to advance if it waits in the queue.
-    pub(super) fn wake_if_yielding(&mut self, slot: Slot) {
+    pub(in super::super) fn wake_if_yielding(&mut self, slot: Slot) {
         if self.get(slot).is_some_and(|attempt| attempt.line.until().is_some()) {
             self.wake(slot);
         }
@@ -277,12 +278,12 @@ impl Attempts {
         self.wake_those(records, &|attempt| attempt.line.until().is_some());
     }
 
-    pub(super) fn with_in_flight(&mut self, slot: Slot) -> Option<(&mut Attempt, &mut InFlight)> {
+    pub(in super::super) fn with_in_flight(&mut self, slot: Slot) -> Option<(&mut Attempt, &mut InFlight)> {
         Some((expected(self.by_slot.get_mut(&slot))?, &mut self.in_flight))
     }
 
     /// Moves an attempt to a stage, which times out after `timeout`.
-    pub(super) fn start(&mut self, cx: &mut Context, slot: Slot, stage: Stage, timeout: Duration) {
+    pub(in super::super) fn start(&mut self, cx: &mut Context, slot: Slot, stage: Stage, timeout: Duration) {
         if stage.awaits_seats() {
             cx.await_seats(cx.now);
         }
@@ -293,14 +294,14 @@ impl Attempts {
     }
 
     /// Like [`start`](Self::start), with a timeout that grows with the attempt's retries.
-    pub(super) fn start_waiting_for_quorum(&mut self, cx: &mut Context, slot: Slot, stage: Stage) {
+    pub(in super::super) fn start_waiting_for_quorum(&mut self, cx: &mut Context, slot: Slot, stage: Stage) {
         if let Some(timeout) = self.running(slot).map(|attempt| attempt.timeout(cx)) {
             self.start(cx, slot, stage, timeout);
         }
     }
 
     /// Sets or moves an attempt's only timer.
-    pub(super) fn set_timer(&mut self, slot: Slot, at: Duration) {
+    pub(in super::super) fn set_timer(&mut self, slot: Slot, at: Duration) {
         let Some(attempt) = self.running_mut(slot) else { return };
         let before = attempt.due.replace(at);
         if before != Some(at) {
@@ -316,7 +317,7 @@ impl Attempts {
     }
 
     /// Takes the attempts whose timers have expired, by time and then in listing order.
-    pub(super) fn take_due(&mut self, records: &Records, now: Duration) -> Vec<Slot> {
+    pub(in super::super) fn take_due(&mut self, records: &Records, now: Duration) -> Vec<Slot> {
         let mut due = Vec::new();
         while let Some((at, slot)) = self.timers.first().copied()
             && at <= now
@@ -334,7 +335,7 @@ impl Attempts {
     }
 
     /// Numbers a new query of an attempt. Replies to its previous query no longer find it.
-    pub(super) fn next_query(&mut self, cx: &mut Context, slot: Slot) -> QueryId {
+    pub(in super::super) fn next_query(&mut self, cx: &mut Context, slot: Slot) -> QueryId {
         let query = cx.next_query();
         let previous =
             self.running_mut(slot).map(|attempt| std::mem::replace(&mut attempt.query, query.number));
@@ -400,7 +401,7 @@ impl Attempts {
     }
 
     /// Abandons all queries in progress, so that each attempt starts a new one.
-    pub(super) fn restart_all(&mut self, records: &Records) {
+    pub(in super::super) fn restart_all(&mut self, records: &Records) {
         for slot in self.sorted_slots(records) {
             let Some(attempt) = self.running_mut(slot) else { continue };
             if !matches!(attempt.stage, Stage::Waiting | Stage::Ending) {
@@ -414,12 +415,12 @@ impl Attempts {
     }
 
     /// The keys whose attempts wait for the decision of an end register.
-    pub(super) fn waiting_for_end(&self, end: Slot) -> &[Slot] {
+    pub(in super::super) fn waiting_for_end(&self, end: Slot) -> &[Slot] {
         self.end_waiters.of(end)
     }
 
     /// Has an attempt woken when an end register is decided. See [`release_unused_ends`](Self::release_unused_ends).
-    pub(super) fn await_end(&mut self, records: &mut Records, slot: Slot, end: &KeyId) {
+    pub(in super::super) fn await_end(&mut self, records: &mut Records, slot: Slot, end: &KeyId) {
         let end = records.open(end);
         match self.running_mut(slot).filter(|attempt| !attempt.ends.contains(&end)) {
             Some(attempt) => {
@@ -434,7 +435,7 @@ impl Attempts {
     /// those requests have left. A busy key's attempt never ends, and would otherwise pin a record for each of them.
     ///
     /// A surplus of a quarter is tolerated, so that the searches cost each request the same in a queue of any length.
-    pub(super) fn release_unused_ends(&mut self, records: &mut Records, slot: Slot) {
+    pub(in super::super) fn release_unused_ends(&mut self, records: &mut Records, slot: Slot) {
         let Some(attempt) = self.by_slot.get_mut(&slot) else { return };
         // The leases that it is ending need not be named by any entry that this seat has.
         if attempt.ends.is_empty() || matches!(attempt.stage, Stage::Ending) {
@@ -458,7 +459,7 @@ impl Attempts {
     }
 
     /// Proposes the ends of these leases. The attempt waits until one of them is decided.
-    pub(super) fn end_leases(
+    pub(in super::super) fn end_leases(
         &mut self,
         cx: &mut Context,
         records: &mut Records,
@@ -473,7 +474,7 @@ impl Attempts {
     }
 
     /// The keys, in listing order, whose attempts an ended lease affects: its waiters and the `attached` keys.
-    pub(super) fn take_affected(
+    pub(in super::super) fn take_affected(
         &mut self,
         records: &mut Records,
         end: Slot,
@@ -487,7 +488,7 @@ impl Attempts {
     }
 
     /// Asserts that an attempt that has just advanced can be found, and will be woken again.
-    pub(super) fn check(&self, records: &Records, slot: Slot) {
+    pub(in super::super) fn check(&self, records: &Records, slot: Slot) {
         let Some(attempt) = self.get(slot).filter(|_| cfg!(debug_assertions)) else { return };
         debug_assert_eq!(self.slots.get(attempt.position), Some(&slot));
         debug_assert!(attempt.generation >= records.generation(slot), "it lags behind its own acceptor");
@@ -501,7 +502,7 @@ impl Attempts {
     }
 
     #[cfg(test)]
-    pub(super) fn has_queries(&self) -> bool {
+    pub(in super::super) fn has_queries(&self) -> bool {
         !self.queries.is_empty()
     }
 }

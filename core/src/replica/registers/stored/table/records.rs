@@ -1,6 +1,5 @@
 //! The in-memory record of each key, and all questions that can be answered from records alone.
 
-use super::super::expected;
 use super::additions::Additions;
 use super::changes::Changes;
 use super::cut::Cut;
@@ -12,6 +11,7 @@ use super::slab::Slab;
 use crate::codec::encode;
 use crate::paxos::Acceptor;
 use crate::replica::policy::size::Size;
+use crate::replica::registers::expected;
 use crate::replica::runtime::{Slot, take_list};
 use crate::rules::Rules;
 use crate::sorted::{Gather, sort_by};

@@ -2,22 +2,23 @@
 
 use std::time::Duration;
 
-use super::answers::{answer_absent, answer_from_quorum};
-use super::attempt::{Attempt, Pending, Stage, Votes, retain};
-use super::attempts::Attempts;
-use super::expected;
-use super::fences::Fences;
 use super::inquiry::Inquirer;
 use super::learner::LearnerHandler;
 use super::proposer::broadcast;
-use super::queueing;
 use super::standbys::Standbys;
-use super::table::Table;
-use super::undecided::weight;
 use crate::paxos::{AcceptorState, QueryId, Step, Tally, Verdict};
 use crate::replica::peers::Electorate;
 use crate::replica::policy::queue::Queues;
 use crate::replica::policy::timeouts::{self, Collision};
+use crate::replica::registers::expected;
+use crate::replica::registers::in_flight::answers::{answer_absent, answer_from_quorum};
+use crate::replica::registers::in_flight::attempt::{Attempt, Stage};
+use crate::replica::registers::in_flight::attempts::Attempts;
+use crate::replica::registers::in_flight::pending::{Pending, Votes, retain};
+use crate::replica::registers::in_flight::queueing;
+use crate::replica::registers::in_flight::undecided::weight;
+use crate::replica::registers::stored::fences::Fences;
+use crate::replica::registers::stored::table::Table;
 use crate::replica::runtime::{Context, Slot};
 use crate::types::{Ballot, Entry, Generation, KeyVersion, Lease, Register, Seat, Seats};
 use crate::wire::Message;
@@ -41,13 +42,13 @@ impl Reply {
 
 /// See the [module](self).
 pub(crate) struct ReplyHandler<'a> {
-    pub(super) cx: &'a mut Context,
-    pub(super) electorate: &'a Electorate,
-    pub(super) table: &'a mut Table,
-    pub(super) attempts: &'a mut Attempts,
-    pub(super) fences: &'a mut Fences,
-    pub(super) queues: &'a mut Queues,
-    pub(super) standbys: &'a Standbys,
+    pub(in super::super) cx: &'a mut Context,
+    pub(in super::super) electorate: &'a Electorate,
+    pub(in super::super) table: &'a mut Table,
+    pub(in super::super) attempts: &'a mut Attempts,
+    pub(in super::super) fences: &'a mut Fences,
+    pub(in super::super) queues: &'a mut Queues,
+    pub(in super::super) standbys: &'a Standbys,
 }
 
 impl ReplyHandler<'_> {

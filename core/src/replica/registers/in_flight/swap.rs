@@ -53,7 +53,7 @@ impl Swap {
     }
 
     /// The swap that proposes `entry`.
-    pub(super) fn of(generation: Generation, entry: &Entry) -> Self {
+    pub(in super::super) fn of(generation: Generation, entry: &Entry) -> Self {
         let expected = KeyVersion { generation, revision: entry.first_revision().saturating_sub(1) };
         let value = (!entry.is_tombstone()).then(|| entry.value.clone());
         Self { skipped: entry.skipped(), ..Self::new(expected, value, entry.writer(), false) }
@@ -68,7 +68,7 @@ impl Swap {
     }
 
     /// Whether a learned entry of its generation answers it, without a read.
-    pub(super) fn takes_hint(&self, rules: Rules, learned: &Entry) -> bool {
+    pub(in super::super) fn takes_hint(&self, rules: Rules, learned: &Entry) -> bool {
         let cannot_win = matches!(self.fate, Fate::Untried | Fate::Lost) || !rules.hints_follow_a_loss();
         self.kind != SwapKind::Plain
             && cannot_win
@@ -77,12 +77,17 @@ impl Swap {
     }
 
     /// The receipt to ask a quorum for, while the fate is unknown.
-    pub(super) fn missing_receipt(&self) -> Option<Lease> {
+    pub(in super::super) fn missing_receipt(&self) -> Option<Lease> {
         (self.fate == Fate::Unknown).then(|| SwapId::from(self.request).lease())
     }
 
     /// The entry to propose after `base`, if that is the expected version.
-    pub(super) fn candidate(&self, rules: Rules, generation: Generation, base: &Entry) -> Option<Entry> {
+    pub(in super::super) fn candidate(
+        &self,
+        rules: Rules,
+        generation: Generation,
+        base: &Entry,
+    ) -> Option<Entry> {
         if self.fate == Fate::Unknown && !rules.receipts_after_next() {
             return None;
         }
@@ -92,20 +97,20 @@ impl Swap {
     }
 
     /// Settles the fate if `chosen` is the revision that this swap competes for.
-    pub(super) fn settle(&mut self, generation: Generation, chosen: &Entry) {
+    pub(in super::super) fn settle(&mut self, generation: Generation, chosen: &Entry) {
         if chosen.first_version_in(generation) == self.expected.next() {
             self.fate = if chosen.writer() == self.request { Fate::Chosen } else { Fate::Lost };
         }
     }
 
     /// Whether its value is known to be chosen, as `version` or as an earlier revision of that generation.
-    pub(super) fn has_won_by(&self, version: KeyVersion) -> bool {
+    pub(in super::super) fn has_won_by(&self, version: KeyVersion) -> bool {
         let is_later = version.generation == self.expected.generation && version > self.expected;
         self.fate == Fate::Chosen && self.value.is_some() && is_later
     }
 
     /// The outcome of a swap that has won. `entry` is any revision of its generation.
-    pub(super) fn victory(&self, entry: &Entry) -> Outcome {
+    pub(in super::super) fn victory(&self, entry: &Entry) -> Outcome {
         Outcome::Value {
             entry: self.after(entry, self.expected.revision),
             generation: self.expected.generation,
@@ -116,7 +121,7 @@ impl Swap {
     /// The outcome once the expected generation is over, unless the key's current state has to be read.
     ///
     /// Receipts cannot show that a value was never visible: its entry may have ended before a quorum learned it.
-    pub(super) fn after_end(&self) -> Option<Outcome> {
+    pub(in super::super) fn after_end(&self) -> Option<Outcome> {
         match (self.fate, &self.value) {
             (Fate::Chosen, None) => Some(Outcome::Ended {}),
             (Fate::Chosen | Fate::Unknown, Some(_)) => Some(Outcome::Failed { error: Error::LeaseEnded }),
@@ -128,7 +133,7 @@ impl Swap {
     ///
     /// A quorum was asked for the receipt, and replied after `entry` was chosen. If that is two revisions on, one of
     /// them voted for it, and so has the receipt of the revision in between.
-    pub(super) fn outcome(
+    pub(in super::super) fn outcome(
         &self,
         rules: Rules,
         generation: Generation,

@@ -6,205 +6,68 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use super::sent::Sent;
+use super::pending::{Admission, Goal, Pending, Votes};
 use super::swap::{Fate, Swap};
 use super::tally::SharedVotes;
 use crate::paxos::{Proposer, QueryId, Reader};
-use crate::replica::policy::queue::{Line, Place};
+use crate::replica::policy::queue::Line;
 use crate::replica::policy::quota::Share;
 use crate::replica::policy::timeouts::{self, Awaited};
 use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::transport::LinkId;
-use crate::types::{
-    Entry, Generation, Horizon, KeyId, KeyVersion, Lease, Register, RequestId, Round, Seats, SwapId, Value,
-};
-use crate::wire::{Horizons, Message, SwapKind, Turn};
-
-/// The operation that a request performs on a key.
-#[derive(Clone, Debug, Hash)]
-pub(crate) enum Goal {
-    /// Put an entry.
-    Put {
-        entry: Entry,
-        /// The only generation in which to put it. `None` for local and waiting requests, which use the newest.
-        within: Option<Generation>,
-        /// If set, the request waits for another entry to end instead of returning that entry.
-        turn: Option<Turn>,
-    },
-    /// End a latch by putting this entry into its end register.
-    End(Entry),
-    /// Read the current entry.
-    Get,
-    /// The same, for a client that gets or keeps its turn while it computes an update.
-    Keepalive(SwapId),
-    /// Replace one version of the entry.
-    Swap(Swap),
-    /// Drive a proposal for this version to a decision, and end the lease if that is a tombstone.
-    Finish(KeyVersion),
-}
-
-impl Goal {
-    /// Whether both are the same operation in the same generation.
-    fn is_same_as(&self, other: &Self) -> bool {
-        match (self, other) {
-            (Self::Put { entry, within, .. }, Self::Put { entry: theirs, within: their_generation, .. }) => {
-                (entry.request, within) == (theirs.request, their_generation)
-            }
-            (Self::Swap(swap), Self::Swap(theirs)) => {
-                (swap.request, swap.expected) == (theirs.request, theirs.expected)
-            }
-            (Self::Finish(version), Self::Finish(theirs)) => version == theirs,
-            (Self::End(_), Self::End(_)) | (Self::Get, Self::Get) => true,
-            _ => false,
-        }
-    }
-}
-
-/// What the votes of this seat's ballots tell a request. A loser that needs no read saves a round trip beside a fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Votes {
-    /// They may have been cast before it arrived.
-    Earlier,
-    /// An Accept was sent after it arrived.
-    Later,
-    /// They chose this version instead of its swap. No voter had learned it, so none had voted for the next.
-    ChoseRival(KeyVersion),
-}
-
-/// How far a request has got with its admission under the [quota](crate::replica::policy::quota).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Admission {
-    Unchecked,
-    /// A quorum has found the key vacant, so a put has neither won earlier nor lost.
-    Vacant,
-    /// Its entry may have been proposed, so it can no longer be refused.
-    Admitted,
-}
-
-/// A request that waits for a key.
-#[derive(Clone, Debug, Hash)]
-pub(crate) struct Pending {
-    pub(crate) origin: Origin,
-    pub(crate) goal: Goal,
-    /// The number of the last query sent before the request arrived. Replies up to that query are too old to answer it.
-    pub(super) joined: u64,
-    /// A revision that had not been replaced when the request arrived, so that it or any later one can answer it.
-    /// `None` until a quorum has replied in the attempt's generation.
-    pub(super) fresh_from: Option<u64>,
-    /// For a get: a generation in which a quorum still was after it arrived.
-    pub(super) read_in: Option<Generation>,
-    pub(super) votes: Votes,
-    pub(super) admission: Admission,
-    pub(super) sent: Option<Box<Sent>>,
-    pub(super) place: Place,
-}
-
-impl Pending {
-    /// The entry that it puts, if any.
-    pub(crate) fn entry(&self) -> Option<&Entry> {
-        match &self.goal {
-            Goal::Put { entry, .. } | Goal::End(entry) => Some(entry),
-            Goal::Get | Goal::Keepalive(_) | Goal::Swap(_) | Goal::Finish(_) => None,
-        }
-    }
-
-    pub(super) fn swap(&self) -> Option<&Swap> {
-        if let Goal::Swap(swap) = &self.goal { Some(swap) } else { None }
-    }
-
-    /// Whether it puts this value, or puts nothing.
-    pub(crate) fn wants(&self, value: &Value) -> bool {
-        self.entry().is_none_or(|entry| entry.value == *value)
-    }
-
-    /// The entry that it may propose in this generation.
-    pub(super) fn candidate(&self, generation: Generation) -> Option<&Entry> {
-        match &self.goal {
-            Goal::Put { entry, within, .. } => {
-                within.is_none_or(|within| within == generation).then_some(entry)
-            }
-            Goal::End(entry) => Some(entry),
-            Goal::Get | Goal::Keepalive(_) | Goal::Swap(_) | Goal::Finish(_) => None,
-        }
-    }
-
-    pub(super) fn is_read(&self) -> bool {
-        matches!(self.goal, Goal::Get | Goal::Keepalive(_))
-    }
-
-    /// Whether it needs no step of the attempt for now: the queue holds it, or it waits for an inquiry.
-    pub(super) fn is_set_aside(&self, generation: Generation) -> bool {
-        self.place.is_held() || self.is_in_doubt(generation)
-    }
-
-    /// Whether it waits for another entry to end.
-    pub(super) fn waits(&self) -> bool {
-        matches!(self.goal, Goal::Put { turn: Some(_), .. })
-    }
-
-    pub(super) fn finishes(&self) -> bool {
-        matches!(self.goal, Goal::Finish(_))
-    }
-
-    /// Whether this is the cluster's own request, and the cluster has the same one pending. A client's request cannot
-    /// stand in for it, because that may time out or be cancelled.
-    pub(super) fn repeats(&self, rules: Rules, others: &[Self]) -> bool {
-        let stays = |other: &&Self| other.origin == Origin::Cluster || !rules.own_ends_are_separate();
-        self.origin == Origin::Cluster
-            && others.iter().filter(stays).any(|other| self.goal.is_same_as(&other.goal))
-    }
-}
+use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, RequestId, Round, Seats};
+use crate::wire::{Horizons, Message, SwapKind};
 
 /// The state of one key's attempt.
 #[derive(Clone)]
 pub(crate) struct Attempt {
     pub(crate) generation: Generation,
-    pub(super) stage: Stage,
+    pub(in super::super) stage: Stage,
     /// The number of the current query, which is a read or a ballot.
-    pub(super) query: u64,
+    pub(in super::super) query: u64,
     /// When the current stage started, or its query was last resent.
-    pub(super) since: Duration,
+    pub(in super::super) since: Duration,
     /// When its timer fires.
     pub(crate) due: Option<Duration>,
     /// Its index in the list of keys that have an attempt.
-    pub(super) position: usize,
+    pub(in super::super) position: usize,
     pub(crate) pending: Vec<Pending>,
     /// Puts queued behind a pending one. Queries do not name their leases, so the cost of one more waiter does not
     /// depend on the length of the queue.
     /// The oldest is last, because it moves in and out several times per hand-over.
-    pub(super) queued: Vec<Pending>,
+    pub(in super::super) queued: Vec<Pending>,
     /// The number of tries that timed out or were outbid. It lengthens timeouts and backoff.
-    pub(super) tries: u32,
+    pub(in super::super) tries: u32,
     /// The last query that has counted towards `tries` as a collision.
     collided: u64,
     /// The highest promised round reported in a rejection.
-    pub(super) seen: Round,
+    pub(in super::super) seen: Round,
     /// Whether the put has been forwarded to the home seat. If that times out, this seat proposes it itself.
-    pub(super) forwarded: bool,
+    pub(in super::super) forwarded: bool,
     /// The seats that have forwarded entries to this one since it last announced a decision.
-    pub(super) forwarders: Seats,
+    pub(in super::super) forwarders: Seats,
     /// The seats that were sent the Accept again after a Fetch, in this stage.
-    pub(super) resent: Seats,
+    pub(in super::super) resent: Seats,
     /// The number of inconclusive reads. From two on, the attempt runs a ballot instead.
-    pub(super) unsure: u32,
+    pub(in super::super) unsure: u32,
     /// The request whose entry was in force when a quorum accepted it.
-    pub(super) won_in_force: Option<RequestId>,
+    pub(in super::super) won_in_force: Option<RequestId>,
     /// The number of the last query in which a quorum confirmed that the entry is in force, 1 if only another seat's
     /// did, or 0.
-    pub(super) in_force: u64,
+    pub(in super::super) in_force: u64,
     /// The end registers that the attempt waits for.
-    pub(super) ends: Vec<Slot>,
+    pub(in super::super) ends: Vec<Slot>,
     /// The queries of its requests' inquiries.
-    pub(super) inquiries: Vec<u64>,
-    pub(super) share: Share,
-    pub(super) line: Line,
+    pub(in super::super) inquiries: Vec<u64>,
+    pub(in super::super) share: Share,
+    pub(in super::super) line: Line,
 }
 
 /// What an attempt is doing.
 #[derive(Clone, Hash)]
-pub(super) enum Stage {
+pub(in super::super) enum Stage {
     /// The next try starts as soon as there is a quorum.
     Idle,
     /// It was outbid, and backs off for a random time.
@@ -224,7 +87,7 @@ pub(super) enum Stage {
 }
 
 impl Stage {
-    pub(super) fn awaits_seats(&self) -> bool {
+    pub(in super::super) fn awaits_seats(&self) -> bool {
         matches!(
             self,
             Self::Forwarded { .. } | Self::Reading { .. } | Self::Proposing { .. } | Self::Yielding
@@ -269,7 +132,7 @@ impl Hash for Attempt {
 }
 
 impl Attempt {
-    pub(super) fn new(generation: Generation, position: usize) -> Self {
+    pub(in super::super) fn new(generation: Generation, position: usize) -> Self {
         Self {
             generation,
             stage: Stage::Idle,
@@ -296,7 +159,7 @@ impl Attempt {
     }
 
     /// Restarts the attempt in a newer generation.
-    pub(super) fn move_to(&mut self, generation: Generation) {
+    pub(in super::super) fn move_to(&mut self, generation: Generation) {
         debug_assert!(generation >= self.generation, "an attempt never returns to an earlier generation");
         self.generation = generation;
         self.stage = Stage::Idle;
@@ -309,7 +172,7 @@ impl Attempt {
     }
 
     /// Abandons the work on the register in which `entry` has just been learned, or on an earlier one.
-    pub(super) fn record_learned(&mut self, entry: &Entry) {
+    pub(in super::super) fn record_learned(&mut self, entry: &Entry) {
         if matches!(
             self.stage,
             Stage::BackingOff | Stage::Forwarded { .. } | Stage::Proposing { .. } | Stage::Waiting
@@ -328,7 +191,7 @@ impl Attempt {
         }
     }
 
-    pub(super) fn swaps(&mut self) -> impl Iterator<Item = &mut Swap> {
+    pub(in super::super) fn swaps(&mut self) -> impl Iterator<Item = &mut Swap> {
         self.pending.iter_mut().filter_map(|pending| match &mut pending.goal {
             Goal::Swap(swap) => Some(swap),
             _ => None,
@@ -336,12 +199,12 @@ impl Attempt {
     }
 
     /// Settles the fates of the writes that compete with `chosen`, an entry of the attempt's generation.
-    pub(super) fn settle(&mut self, chosen: &Entry) {
+    pub(in super::super) fn settle(&mut self, chosen: &Entry) {
         self.pending.iter_mut().for_each(|pending| pending.settle(self.generation, chosen));
     }
 
     /// Marks the swaps whose receipts are among the leases that an acceptor has flagged, or within its horizon.
-    pub(super) fn record_receipts(&mut self, flagged: &[Lease]) {
+    pub(in super::super) fn record_receipts(&mut self, flagged: &[Lease]) {
         let horizon = Horizons::of_flags(flagged).map(|horizons| horizons.merged);
         for swap in self.swaps() {
             swap.is_forgotten |= horizon >= Some(Horizon(swap.expected.next()));
@@ -352,7 +215,7 @@ impl Attempt {
     }
 
     /// Admits the puts with a flagged lease. They may have won in an earlier generation, which a ballot finds out.
-    pub(super) fn admit_flagged(&mut self, flagged: &[Lease]) {
+    pub(in super::super) fn admit_flagged(&mut self, flagged: &[Lease]) {
         for pending in &mut self.pending {
             if pending.entry().is_some_and(|own| own.leases.iter().any(|lease| flagged.contains(lease))) {
                 pending.admission = Admission::Admitted;
@@ -361,14 +224,14 @@ impl Attempt {
     }
 
     /// Records that `revision` had not been replaced when the current query was sent.
-    pub(super) fn record_fresh(&mut self, revision: u64) {
+    pub(in super::super) fn record_fresh(&mut self, revision: u64) {
         for pending in self.pending.iter_mut().filter(|pending| pending.joined < self.query) {
             pending.fresh_from = Some(pending.fresh_from.map_or(revision, |earlier| earlier.min(revision)));
         }
     }
 
     /// Records that a quorum has voted for `entry` and flagged no lease.
-    pub(super) fn record_losers(&mut self, rules: Rules, entry: &Entry) {
+    pub(in super::super) fn record_losers(&mut self, rules: Rules, entry: &Entry) {
         let generation = self.generation;
         let has_lost = |swap: &Swap| {
             swap.kind == SwapKind::Plain
@@ -386,7 +249,7 @@ impl Attempt {
     }
 
     /// Makes the queued puts whose entries match `is_concerned` pending.
-    pub(super) fn take_queued(&mut self, is_concerned: impl Fn(&Entry) -> bool) {
+    pub(in super::super) fn take_queued(&mut self, is_concerned: impl Fn(&Entry) -> bool) {
         // Usually none matches, and a plain scan is cheaper than an extraction.
         if !self.queued.iter().filter_map(Pending::entry).any(&is_concerned) {
             return;
@@ -398,7 +261,7 @@ impl Attempt {
     }
 
     /// When a request that is set aside may need a step again, or a client's turn ends.
-    pub(super) fn next_review(&self) -> Option<Duration> {
+    pub(in super::super) fn next_review(&self) -> Option<Duration> {
         self.pending
             .iter()
             .filter_map(Pending::inquiry)
@@ -426,7 +289,7 @@ impl Attempt {
     }
 
     /// The votes for `request` show that its entry was in force. It has won, whatever happens to the entry later.
-    pub(super) fn record_win(&mut self, generation: Generation, request: RequestId) {
+    pub(in super::super) fn record_win(&mut self, generation: Generation, request: RequestId) {
         if self.generation == generation {
             self.won_in_force = Some(request);
             self.in_force = self.in_force.max(1);
@@ -434,17 +297,17 @@ impl Attempt {
     }
 
     /// Counts the current query as a failed try, once, however many acceptors refuse it.
-    pub(super) fn record_collision(&mut self) {
+    pub(in super::super) fn record_collision(&mut self) {
         self.tries += u32::from(std::mem::replace(&mut self.collided, self.query) != self.query);
     }
 
     /// How long to wait for a quorum before retrying.
-    pub(super) fn timeout(&self, cx: &mut Context) -> Duration {
+    pub(in super::super) fn timeout(&self, cx: &mut Context) -> Duration {
         cx.draw(timeouts::quorum(cx, self.tries))
     }
 
     /// What it needs from other seats in this stage.
-    pub(super) fn awaited(&self, quorum: usize) -> Option<Awaited> {
+    pub(in super::super) fn awaited(&self, quorum: usize) -> Option<Awaited> {
         let tries = self.tries;
         match &self.stage {
             Stage::Idle | Stage::Waiting | Stage::Yielding => None,
@@ -459,7 +322,7 @@ impl Attempt {
     }
 
     /// The query that is in progress, to be sent again.
-    pub(super) fn current_query(&self, cx: &Context, id: &KeyId) -> Option<Message> {
+    pub(in super::super) fn current_query(&self, cx: &Context, id: &KeyId) -> Option<Message> {
         let register = Register { id: id.clone(), generation: self.generation };
         let query = QueryId { opening: cx.me.opening, number: self.query };
         Some(match &self.stage {
@@ -481,7 +344,7 @@ impl Attempt {
     }
 
     /// The leases of the pending puts and of `entry`.
-    pub(super) fn leases_with(&self, entry: &Entry) -> Set<Lease> {
+    pub(in super::super) fn leases_with(&self, entry: &Entry) -> Set<Lease> {
         let entries = self.pending.iter().filter_map(Pending::entry).chain([entry]);
         entries.flat_map(|entry| entry.leases.iter().cloned()).collect()
     }
@@ -489,7 +352,7 @@ impl Attempt {
     /// The leases that the current query names: those of `entry`, then those of pending puts and the receipts of swaps,
     /// until there are `limit`. The replies say nothing about a request that is left out, so it waits for the next
     /// query.
-    pub(super) fn leases_to_ask(&mut self, entry: Option<&Entry>, limit: usize) -> Vec<Lease> {
+    pub(in super::super) fn leases_to_ask(&mut self, entry: Option<&Entry>, limit: usize) -> Vec<Lease> {
         let mut leases: Set<Lease> =
             entry.into_iter().flat_map(|entry| entry.leases.iter().cloned()).collect();
         // Puts that an earlier query has told to wait need no answer from this one. They go last, or they would starve
@@ -517,9 +380,4 @@ impl Attempt {
         }
         leases.into_iter().gather()
     }
-}
-
-/// `Vec::retain` behind `dyn`, so that all callers share one copy of the code.
-pub(crate) fn retain(pending: &mut Vec<Pending>, keep: &mut dyn FnMut(&Pending) -> bool) {
-    pending.retain(keep);
 }

@@ -49,12 +49,12 @@ impl Fences {
         self.from.get(&seat).copied().unwrap_or_default()
     }
 
-    pub(super) fn refuses(&self, ballot: Ballot) -> bool {
+    pub(in super::super) fn refuses(&self, ballot: Ballot) -> bool {
         ballot.round == Round(0) && ballot.opening < self.of(ballot.seat)
     }
 
     /// Fences off the openings of a seat before `opening`.
-    pub(super) fn raise(&mut self, seat: Seat, opening: Opening) {
+    pub(in super::super) fn raise(&mut self, seat: Seat, opening: Opening) {
         if opening > self.of(seat) {
             self.from.insert(seat, opening);
             self.is_dirty = true;
@@ -63,7 +63,7 @@ impl Fences {
     }
 
     /// The registers that must be decided before a seat's fence is confirmed. `find` lists them on the first call.
-    pub(super) fn blocking(
+    pub(in super::super) fn blocking(
         &mut self,
         seat: Seat,
         find: impl FnOnce() -> Vec<(KeyId, KeyVersion)>,
@@ -73,20 +73,20 @@ impl Fences {
 
     /// A quorum has promised a higher ballot in a register and had accepted nothing, so no round-0 ballot can be chosen
     /// there. That says nothing about later versions of the key: the promises may have been delayed.
-    pub(super) fn release(&mut self, rules: Rules, id: &KeyId, empty: KeyVersion) {
+    pub(in super::super) fn release(&mut self, rules: Rules, id: &KeyId, empty: KeyVersion) {
         let is_released = |(key, version): &(KeyId, KeyVersion)| {
             key == id && (*version == empty || !rules.nothing_by_generation())
         };
         self.blocking.values_mut().for_each(|blocking| blocking.retain(|other| !is_released(other)));
     }
 
-    pub(super) fn clear(&mut self) {
+    pub(in super::super) fn clear(&mut self) {
         self.is_dirty |= !self.from.is_empty();
         self.from = Map::new();
         self.blocking = Map::new();
     }
 
-    pub(super) fn digest(&self, hasher: &mut impl Hasher) {
+    pub(in super::super) fn digest(&self, hasher: &mut impl Hasher) {
         self.from.hash(hasher);
     }
 }

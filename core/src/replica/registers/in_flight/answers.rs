@@ -6,18 +6,19 @@
 //! 3. "Absent" answers the requests that arrived before the query in which a quorum found nothing, and the
 //!    gets for which a quorum was still in a generation that is now over.
 
-use super::attempt::{Admission, Attempt, Goal, Pending, Stage, Votes, retain};
+use super::attempt::{Attempt, Stage};
 use super::passengers;
+use super::pending::{Admission, Goal, Pending, Votes, retain};
 use super::swap::{Fate, Swap};
-use super::table::{KeyRecord, Records};
 use crate::paxos::{LeaseCheck, Reader};
+use crate::replica::registers::stored::table::{KeyRecord, Records};
 use crate::replica::runtime::{Context, Event, Origin};
 use crate::rules::Rules;
 use crate::types::{Entry, Error, Generation, Lease, RequestId};
 use crate::wire::{Outcome, SwapKind};
 
 /// Answers what can be answered from this store alone, and moves the attempt past generations that are over.
-pub(super) fn answer_from_store(
+pub(in super::super) fn answer_from_store(
     cx: &mut Context,
     records: &Records,
     record: &KeyRecord,
@@ -55,7 +56,7 @@ pub(super) fn answer_from_store(
 }
 
 /// Gives the learned entry to the updates that have lost, and the swaps that [`Votes`] show to have, in their turn.
-pub(super) fn answer_with_hints(cx: &mut Context, record: &KeyRecord, attempt: &mut Attempt) {
+pub(in super::super) fn answer_with_hints(cx: &mut Context, record: &KeyRecord, attempt: &mut Attempt) {
     let generation = attempt.generation;
     let Some(entry) = record.held().learned(generation).filter(|entry| entry.is_mutable()) else { return };
     let offer = passengers::offer(cx, attempt, entry);
@@ -154,7 +155,7 @@ impl Known<'_> {
 /// Answers the requests that arrived before the query in which `reader` found `entry` chosen, if it is in force.
 ///
 /// Returns the flagged leases, whose ends have to be decided first. `next` is the generation after the attempt's.
-pub(super) fn answer_from_quorum(
+pub(in super::super) fn answer_from_quorum(
     cx: &mut Context,
     attempt: &mut Attempt,
     reader: &Reader,
@@ -217,7 +218,7 @@ pub(super) fn answer_from_quorum(
 }
 
 /// Answers the requests that arrived before the query, numbered `query`, in which a quorum found nothing.
-pub(super) fn answer_absent(cx: &mut Context, attempt: &mut Attempt, query: u64) {
+pub(in super::super) fn answer_absent(cx: &mut Context, attempt: &mut Attempt, query: u64) {
     for pending in attempt.pending.iter_mut().filter(|pending| pending.joined < query) {
         pending.admission = pending.admission.max(Admission::Vacant);
     }

@@ -1,9 +1,9 @@
 //! Learning that an entry is chosen, a generation is over, or a lease has ended.
 
-use super::answers::answer_absent;
-use super::attempt::Stage;
-use super::attempts::Attempts;
-use super::table::{KEYS_PER_BATCH, Table};
+use crate::replica::registers::in_flight::answers::answer_absent;
+use crate::replica::registers::in_flight::attempt::Stage;
+use crate::replica::registers::in_flight::attempts::Attempts;
+use crate::replica::registers::stored::table::{KEYS_PER_BATCH, Table};
 use crate::replica::runtime::{Context, Event, Sender, Slot, own_session};
 use crate::sorted::Gather;
 use crate::types::{
@@ -13,9 +13,9 @@ use crate::wire::{EndedLeases, Message};
 
 /// See the [module](self).
 pub(crate) struct LearnerHandler<'a> {
-    pub(super) cx: &'a mut Context,
-    pub(super) table: &'a mut Table,
-    pub(super) attempts: &'a mut Attempts,
+    pub(in super::super) cx: &'a mut Context,
+    pub(in super::super) table: &'a mut Table,
+    pub(in super::super) attempts: &'a mut Attempts,
 }
 
 impl LearnerHandler<'_> {

@@ -7,7 +7,8 @@
 //! A Set is an Update that ignores the old value. When a lost first try gets its turn, its seat answers Offer with the
 //! number of other lost sets that wait there. The next try skips that many more revisions.
 
-use super::attempt::{Attempt, Goal, Pending, retain};
+use super::attempt::Attempt;
+use super::pending::{Goal, Pending, retain};
 use super::swap::Swap;
 use crate::replica::runtime::{Context, Event};
 use crate::types::{Entry, KeyVersion, RequestId, SwapId};
@@ -19,7 +20,11 @@ const MAX_OFFERED: u16 = 16_384;
 /// and the number of revisions that they need.
 ///
 /// That swap does not exist yet, so it takes effect after their calls began, even if another seat proposes it.
-pub(super) fn offer(cx: &Context, attempt: &mut Attempt, learned: &Entry) -> Option<(RequestId, u16)> {
+pub(in super::super) fn offer(
+    cx: &Context,
+    attempt: &mut Attempt,
+    learned: &Entry,
+) -> Option<(RequestId, u16)> {
     let generation = attempt.generation;
     let has_lost = |swap: &Swap| swap.expected.generation == generation && swap.takes_hint(cx.rules, learned);
     let mut unheld =
@@ -41,7 +46,7 @@ pub(super) fn offer(cx: &Context, attempt: &mut Attempt, learned: &Entry) -> Opt
 }
 
 /// Answers the passengers of a swap that has just won. `learned` is any revision of the attempt's generation.
-pub(super) fn answer(cx: &mut Context, attempt: &mut Attempt, learned: &Entry) {
+pub(in super::super) fn answer(cx: &mut Context, attempt: &mut Attempt, learned: &Entry) {
     let won = attempt.won_in_force;
     let Some(carrier) = attempt.swaps().find(|swap| Some(swap.request) == won) else { return };
     let SwapKind::Set { offered } = &mut carrier.kind else { return };

@@ -37,7 +37,8 @@ impl<K: Ord + Clone> Groups<K> {
     /// Removes a slot, and keeps the order of the others.
     pub(super) fn remove(&mut self, key: &K, slot: Slot) {
         let (bound, group) = self.covering(key);
-        if let Some(at) = super::super::expected(group.iter().rposition(|other| *other == slot)) {
+        if let Some(at) = crate::replica::registers::expected(group.iter().rposition(|other| *other == slot))
+        {
             group.remove(at);
         }
         match bound {

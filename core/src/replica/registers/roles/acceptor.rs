@@ -1,13 +1,13 @@
 //! The acceptor's replies to queries about one register, and to fences.
 
-use super::attempt::Goal;
-use super::attempts::Attempts;
-use super::fences::Fences;
-use super::swap::Swap;
-use super::table::Table;
-use super::undecided::UndecidedVotes;
 use crate::paxos::{Acceptor, AcceptorState, Answer, QueryId};
 use crate::replica::policy::timeouts;
+use crate::replica::registers::in_flight::attempts::Attempts;
+use crate::replica::registers::in_flight::pending::Goal;
+use crate::replica::registers::in_flight::swap::Swap;
+use crate::replica::registers::in_flight::undecided::UndecidedVotes;
+use crate::replica::registers::stored::fences::Fences;
+use crate::replica::registers::stored::table::Table;
 use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
 use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, Round, SwapId, Value};
 use crate::wire::{Horizons, Message, Undecided};
@@ -36,11 +36,11 @@ impl Query {
 
 /// See the [module](self). The outbox holds each reply until the state behind it is durable.
 pub(crate) struct AcceptorHandler<'a> {
-    pub(super) cx: &'a mut Context,
-    pub(super) table: &'a mut Table,
-    pub(super) attempts: &'a mut Attempts,
-    pub(super) undecided: &'a mut UndecidedVotes,
-    pub(super) fences: &'a mut Fences,
+    pub(in super::super) cx: &'a mut Context,
+    pub(in super::super) table: &'a mut Table,
+    pub(in super::super) attempts: &'a mut Attempts,
+    pub(in super::super) undecided: &'a mut UndecidedVotes,
+    pub(in super::super) fences: &'a mut Fences,
 }
 
 impl AcceptorHandler<'_> {

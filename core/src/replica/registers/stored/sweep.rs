@@ -70,7 +70,7 @@ fn floor_needed(record: &KeyRecord) -> Generation {
 impl Sweep {
     /// Ends the retention of the loaded rows, since no watcher's cursor survives a restart. A tab or a Durable Object
     /// may never run for a whole retention period.
-    pub(super) fn start_after(&mut self, last_change: u64) {
+    pub(in super::super) fn start_after(&mut self, last_change: u64) {
         (self.mark, self.keep_after) = (last_change, last_change);
     }
 
@@ -118,7 +118,7 @@ impl Sweep {
     }
 
     /// Deletes some keys that were found and are still idle. Returns the writes for the batch that starts now.
-    pub(super) fn delete_found(&mut self, rules: Rules, table: &mut Table) -> Writes {
+    pub(in super::super) fn delete_found(&mut self, rules: Rules, table: &mut Table) -> Writes {
         let (mut writes, mut deletes_changes) = (Writes::default(), false);
         for _ in 0..KEYS_PER_BATCH {
             let Some(slot) = self.found.pop() else { break };
@@ -142,7 +142,7 @@ impl Sweep {
         writes
     }
 
-    pub(super) fn is_deleting(&self) -> bool {
+    pub(in super::super) fn is_deleting(&self) -> bool {
         !self.found.is_empty()
     }
 

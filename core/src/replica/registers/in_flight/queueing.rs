@@ -1,17 +1,18 @@
 //! Shows an attempt's requests to the [queue](crate::replica::policy::queue), and sends its announcements.
 
-use super::attempt::{Attempt, Goal, Pending, Stage};
+use super::attempt::{Attempt, Stage};
 use super::attempts::Attempts;
+use super::pending::{Goal, Pending};
 use super::swap::Fate;
-use super::table::{KeyRecord, Records};
 use crate::replica::peers::Electorate;
 use crate::replica::policy::queue::{KeyState, Occupancy, Place, Queues, Request, Standing, Wish};
+use crate::replica::registers::stored::table::{KeyRecord, Records};
 use crate::replica::runtime::{Context, Event, Origin};
 use crate::types::{Entry, KeyId, KeyVersion};
 use crate::wire::SwapKind;
 
 /// Decides which of an attempt's requests are held. Call this before proposing any, and before answering a swap.
-pub(super) fn review(
+pub(in super::super) fn review(
     cx: &mut Context,
     electorate: &Electorate,
     queues: &mut Queues,
@@ -48,7 +49,7 @@ fn report_held(cx: &mut Context, requests: &[Pending]) {
 }
 
 /// The state of a key that has no attempt.
-pub(super) fn idle_state(
+pub(in super::super) fn idle_state(
     records: &Records,
     attempts: &Attempts,
     id: &KeyId,
@@ -131,7 +132,7 @@ impl Attempt {
     }
 
     /// Sets all pending puts but the oldest aside. All must be waiting for the current entry to end.
-    pub(super) fn queue(&mut self) {
+    pub(in super::super) fn queue(&mut self) {
         debug_assert!(self.pending.iter().all(Pending::waits), "only puts that wait their turn are queued");
         for pending in std::mem::take(&mut self.pending) {
             let index = self.queued.partition_point(|other| other.place.arrival() >= pending.place.arrival());

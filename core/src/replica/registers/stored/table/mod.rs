@@ -87,7 +87,7 @@ pub(crate) struct Table {
 }
 
 impl Table {
-    pub(super) fn new(cluster: String, seats: u8) -> Self {
+    pub(in crate::replica::registers) fn new(cluster: String, seats: u8) -> Self {
         Self {
             cluster,
             records: Records::new(seats),
@@ -105,7 +105,7 @@ impl Table {
     }
 
     /// Builds the indexes of all loaded rows. Returns the keys that have an undecided vote or a tombstone.
-    pub(super) fn finish_loading(&mut self) -> Vec<Slot> {
+    pub(in crate::replica::registers) fn finish_loading(&mut self) -> Vec<Slot> {
         self.journal.load_last_change(self.records.sort_changes());
         let (mut leased, mut ends, mut undecided) = (Vec::new(), Vec::new(), Vec::new());
         for slot in self.records.slots() {
@@ -133,7 +133,7 @@ impl Table {
     }
 
     /// Whether an entry is valid for this key.
-    pub(super) fn permits(&self, id: &KeyId, entry: &Entry) -> bool {
+    pub(in crate::replica::registers) fn permits(&self, id: &KeyId, entry: &Entry) -> bool {
         if !id.is_system() && entry.stamp().is_none() {
             return true;
         }
@@ -148,7 +148,7 @@ impl Table {
     }
 
     /// Runs one step of a key's acceptor, and marks what it changed for the next batch.
-    pub(super) fn vote<R>(
+    pub(in crate::replica::registers) fn vote<R>(
         &mut self,
         rules: Rules,
         slot: Slot,
@@ -180,7 +180,7 @@ impl Table {
     }
 
     /// Moves a key to a newer generation, because another seat has learned that the earlier ones are over.
-    pub(super) fn enter(&mut self, rules: Rules, slot: Slot, generation: Generation) {
+    pub(in crate::replica::registers) fn enter(&mut self, rules: Rules, slot: Slot, generation: Generation) {
         let generation = self.records.lifted(slot, generation);
         if generation > self.records.generation(slot) {
             self.vote(rules, slot, |acceptor| drop(acceptor.read(rules, generation)));
@@ -188,7 +188,7 @@ impl Table {
     }
 
     /// Records that an entry was chosen. Returns whether that is new.
-    pub(super) fn record_chosen(
+    pub(in crate::replica::registers) fn record_chosen(
         &mut self,
         cx: &Context,
         slot: Slot,
@@ -280,7 +280,7 @@ impl Table {
     }
 
     /// Gives more keys of ended leases their change, which notifies watchers and frees the values.
-    pub(super) fn continue_ends(&mut self, cx: &mut Context) {
+    pub(in crate::replica::registers) fn continue_ends(&mut self, cx: &mut Context) {
         for _ in 0..self.journal.paced_allowance(cx.now) {
             let Some(slot) = self.leases.take_deferred() else { return };
             self.end_latch_of_intent(cx, slot);
@@ -293,7 +293,7 @@ impl Table {
     }
 
     /// An intent's latch is never used without the intent's other leases, and its end lets the row expire.
-    pub(super) fn end_latch_of_intent(&self, cx: &mut Context, slot: Slot) {
+    pub(in crate::replica::registers) fn end_latch_of_intent(&self, cx: &mut Context, slot: Slot) {
         if let Some(record) = self.records.get(slot)
             && let Some(latch @ Lease::Latch { .. }) = record.id.own_lease()
             && record.held.entry().is_some_and(|entry| self.records.is_expired(entry))
@@ -304,11 +304,11 @@ impl Table {
     }
 
     /// The ended leases on a page.
-    pub(super) fn ended_on(&self, page: &KeyId) -> Ended {
+    pub(in crate::replica::registers) fn ended_on(&self, page: &KeyId) -> Ended {
         self.records.learned_once(page).and_then(|entry| Ended::read(&entry.value)).unwrap_or_default()
     }
 
-    pub(super) fn write_page(&mut self, page: &KeyId, ended: Value) {
+    pub(in crate::replica::registers) fn write_page(&mut self, page: &KeyId, ended: Value) {
         let slot = self.records.open(page);
         if let Some(record) = self.records.opened_mut(slot) {
             let entry = Entry { value: ended, ..Entry::of_end() };
@@ -364,7 +364,7 @@ impl Table {
     }
 
     /// Frees the record of a vacant key whose row is being deleted.
-    pub(super) fn delete(&mut self, slot: Slot, is_below_floor: bool) {
+    pub(in crate::replica::registers) fn delete(&mut self, slot: Slot, is_below_floor: bool) {
         self.records.move_to_floor(slot);
         self.records.set_change(slot, 0);
         if !is_below_floor && let Some(record) = self.records.opened_mut(slot) {
@@ -374,7 +374,7 @@ impl Table {
     }
 
     /// Adds all dirty rows to the batch that starts now.
-    pub(super) fn take_dirty(&mut self, rules: Rules, writes: &mut Writes) {
+    pub(in crate::replica::registers) fn take_dirty(&mut self, rules: Rules, writes: &mut Writes) {
         let dirty = self.journal.start_batch();
         writes.puts.reserve(dirty.len());
         let (floor, mut has_discarded) = (self.records.floor, false);

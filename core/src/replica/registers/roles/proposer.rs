@@ -2,20 +2,23 @@
 
 use std::time::Duration;
 
-use super::answers::{answer_from_store, answer_with_hints};
-use super::attempt::{Admission, Attempt, Pending, Stage};
-use super::attempts::Attempts;
 use super::inquiry::Inquirer;
-use super::swap::Fate;
-use super::table::{KeyRecord, Records};
-use super::tally::SharedVotes;
-use super::{expected, queueing, shared_votes};
+use super::shared_votes;
 use crate::paxos::{Proposer, Reader};
 use crate::replica::peers::Electorate;
 use crate::replica::policy::queue::Queues;
 use crate::replica::policy::quota::{Verdict, judge};
 use crate::replica::policy::size::row_size;
 use crate::replica::policy::{routes, timeouts};
+use crate::replica::registers::expected;
+use crate::replica::registers::in_flight::answers::{answer_from_store, answer_with_hints};
+use crate::replica::registers::in_flight::attempt::{Attempt, Stage};
+use crate::replica::registers::in_flight::attempts::Attempts;
+use crate::replica::registers::in_flight::pending::{Admission, Pending};
+use crate::replica::registers::in_flight::queueing;
+use crate::replica::registers::in_flight::swap::Fate;
+use crate::replica::registers::in_flight::tally::SharedVotes;
+use crate::replica::registers::stored::table::{KeyRecord, Records};
 use crate::replica::runtime::{Context, Event, Origin, Slot, leases_per_query};
 use crate::transport::LinkId;
 use crate::types::{Ballot, Bootstrap, Effect, Entry, Error, Lease, Register, Round};
@@ -23,11 +26,11 @@ use crate::wire::{Message, Outcome};
 
 /// See the [module](self).
 pub(crate) struct ProposerHandler<'a> {
-    pub(super) cx: &'a mut Context,
-    pub(super) electorate: &'a Electorate,
-    pub(super) records: &'a mut Records,
-    pub(super) attempts: &'a mut Attempts,
-    pub(super) queues: &'a mut Queues,
+    pub(in super::super) cx: &'a mut Context,
+    pub(in super::super) electorate: &'a Electorate,
+    pub(in super::super) records: &'a mut Records,
+    pub(in super::super) attempts: &'a mut Attempts,
+    pub(in super::super) queues: &'a mut Queues,
 }
 
 /// What an idle attempt does next.

@@ -15,14 +15,14 @@ pub(crate) struct Vote {
 
 /// The votes for the latest proposal that any acceptor has reported.
 #[derive(Clone, Default, Hash)]
-pub(super) struct SharedVotes {
+pub(in super::super) struct SharedVotes {
     /// The home seat uses the same ballot in every version, so the ballot alone names no proposal.
     proposal: Option<(KeyVersion, Ballot)>,
     learner: Learner,
 }
 
 impl SharedVotes {
-    pub(super) fn count(&mut self, rules: Rules, quorum: usize, seat: Seat, vote: Vote) -> Tally {
+    pub(in super::super) fn count(&mut self, rules: Rules, quorum: usize, seat: Seat, vote: Vote) -> Tally {
         let proposal = Some((vote.version, vote.ballot));
         if proposal != self.proposal && rules.shared_votes_by_proposal() {
             if proposal < self.proposal {

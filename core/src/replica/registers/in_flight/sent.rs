@@ -1,4 +1,4 @@
-//! What a pending write keeps for an [inquiry](super::inquiry).
+//! What a pending write keeps for an [inquiry](crate::replica::registers::roles::inquiry).
 
 use std::time::Duration;
 
@@ -6,16 +6,16 @@ use crate::types::{Entry, Epoch, Generation, Lease, Seats, SwapId};
 
 /// A client's write that has left this seat, and whose outcome is not known.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Sent {
-    pub(super) generation: Generation,
-    pub(super) entry: Entry,
+pub(in super::super) struct Sent {
+    pub(in super::super) generation: Generation,
+    pub(in super::super) entry: Entry,
     /// `None` if a seat was missing.
-    pub(super) term: Option<u64>,
-    pub(super) inquiry: Option<Inquiry>,
+    pub(in super::super) term: Option<u64>,
+    pub(in super::super) inquiry: Option<Inquiry>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Question {
+pub(in super::super) enum Question {
     /// Has any seat learned the swap?
     Receipt,
     /// Has a quorum accepted no end of the put's leases?
@@ -25,24 +25,24 @@ pub(super) enum Question {
 }
 
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Inquiry {
-    pub(super) question: Question,
-    pub(super) query: u64,
-    pub(super) term: u64,
+pub(in super::super) struct Inquiry {
+    pub(in super::super) question: Question,
+    pub(in super::super) query: u64,
+    pub(in super::super) term: u64,
     /// What the last query named. A seat that is past either does not reply.
-    pub(super) asked_in: (Epoch, Generation),
-    pub(super) repeat_at: Duration,
-    pub(super) repeats: u8,
-    pub(super) replied: Seats,
+    pub(in super::super) asked_in: (Epoch, Generation),
+    pub(in super::super) repeat_at: Duration,
+    pub(in super::super) repeats: u8,
+    pub(in super::super) replied: Seats,
     /// Whether a reply has flagged the receipt, or a lease of the put.
-    pub(super) is_flagged: bool,
+    pub(in super::super) is_flagged: bool,
     /// Whether a reply's horizon covers the swap, so that a missing receipt shows nothing.
-    pub(super) is_forgotten: bool,
+    pub(in super::super) is_forgotten: bool,
 }
 
 impl Sent {
     /// The leases that its queries name.
-    pub(super) fn asked(&self) -> Vec<Lease> {
+    pub(in super::super) fn asked(&self) -> Vec<Lease> {
         match self.entry.revision() {
             0 => self.entry.leases.clone(),
             _ => vec![SwapId::from(self.entry.writer()).lease()],
