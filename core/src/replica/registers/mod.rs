@@ -215,7 +215,7 @@ impl Registers {
         let Some(attempt) = self.attempts.get_mut(slot) else {
             return;
         };
-        let (forwarders, records) = (attempt.forwarders, &self.table.records);
+        let (forwarders, records) = (attempt.forwarding.senders, &self.table.records);
         for (_, link) in electorate.voters().iter().filter(|(seat, _)| forwarders.contains(*seat)) {
             if let Some((id, entry)) = records.id(slot).zip(records.learned(slot, generation)) {
                 let register = Register { id: id.clone(), generation };
@@ -361,7 +361,7 @@ impl Registers {
                 (id, acceptor, record.is_urgent()).hash(hasher);
             }
             if let Some(attempt) = self.attempts.get(slot) {
-                (id, attempt, attempt.due.map(|due| due.saturating_sub(now))).hash(hasher);
+                (id, attempt, attempt.timer.due.map(|due| due.saturating_sub(now))).hash(hasher);
             }
             let waiters = self.attempts.waiting_for_end(slot).iter();
             let mut waiters: Vec<&KeyId> = waiters.filter_map(|slot| records.id(*slot)).collect();

@@ -6,7 +6,7 @@
 //! 3. "Absent" answers the requests that arrived before the query in which a quorum found nothing, and the
 //!    gets for which a quorum was still in a generation that is now over.
 
-use super::attempt::{Attempt, Stage};
+use super::attempt::{Attempt, InForce, Stage};
 use super::passengers;
 use super::pending::{Admission, Goal, Pending, Votes, retain};
 use super::swap::{Fate, Swap};
@@ -34,7 +34,7 @@ pub(in super::super) fn answer_from_store(
         let known = Known {
             generation,
             learned: record.held().learned(generation).or_else(covering),
-            won: attempt.won_in_force,
+            won: attempt.winner,
         };
         if let Some(learned) = known.learned.filter(|learned| learned.stamp().is_some()) {
             attempt.settle(learned);
@@ -209,7 +209,7 @@ pub(in super::super) fn answer_from_quorum(
         true
     });
     match check {
-        LeaseCheck::InForce => attempt.in_force = query,
+        LeaseCheck::InForce => attempt.in_force = InForce::ConfirmedBy(query),
         LeaseCheck::Flagged(leases) if rules.finish_ends() => to_end.extend(leases),
         LeaseCheck::Flagged(_) => attempt.move_to(next),
         LeaseCheck::Unknown => {}

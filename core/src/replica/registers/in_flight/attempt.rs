@@ -7,6 +7,7 @@ use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use super::pending::{Admission, Goal, Pending, Votes};
+use super::retries::{Reads, Retries};
 use super::swap::{Fate, Swap};
 use super::tally::SharedVotes;
 use crate::paxos::{Proposer, QueryId, Reader};
@@ -17,7 +18,7 @@ use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::transport::LinkId;
-use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, RequestId, Round, Seats};
+use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, RequestId, Seats};
 use crate::wire::{Horizons, Message, SwapKind};
 
 /// The state of one key's attempt.
@@ -25,44 +26,61 @@ use crate::wire::{Horizons, Message, SwapKind};
 pub(crate) struct Attempt {
     pub(crate) generation: Generation,
     pub(in super::super) stage: Stage,
-    /// The number of the current query, which is a read or a ballot.
+    /// The number of the last query, which is a read or a ballot. It precedes all numbers if there was none.
     pub(in super::super) query: u64,
-    /// When the current stage started, or its query was last resent.
-    pub(in super::super) since: Duration,
-    /// When its timer fires.
-    pub(crate) due: Option<Duration>,
-    /// Its index in the list of keys that have an attempt.
-    pub(in super::super) position: usize,
     pub(crate) pending: Vec<Pending>,
     /// Puts queued behind a pending one. Queries do not name their leases, so the cost of one more waiter does not
     /// depend on the length of the queue.
     /// The oldest is last, because it moves in and out several times per hand-over.
     pub(in super::super) queued: Vec<Pending>,
-    /// The number of tries that timed out or were outbid. It lengthens timeouts and backoff.
-    pub(in super::super) tries: u32,
-    /// The last query that has counted towards `tries` as a collision.
-    collided: u64,
-    /// The highest promised round reported in a rejection.
-    pub(in super::super) seen: Round,
-    /// Whether the put has been forwarded to the home seat. If that times out, this seat proposes it itself.
-    pub(in super::super) forwarded: bool,
+    /// The request whose entry was in force when a quorum accepted it, in this generation.
+    pub(in super::super) winner: Option<RequestId>,
+    pub(in super::super) in_force: InForce,
+
+    // No answer depends on the remaining fields.
+    pub(in super::super) timer: StageTimer,
+    pub(in super::super) retries: Retries,
+    pub(in super::super) forwarding: Forwarding,
+    pub(in super::super) indexed: Indexed,
+    pub(in super::super) share: Share,
+    pub(in super::super) line: Line,
+}
+
+/// Whether the entry of the attempt's generation was found in force, so that queued puts can wait without a read.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(in super::super) enum InForce {
+    Unknown,
+    /// Another seat has announced that its quorum did.
+    Announced,
+    /// A quorum did, in the query with this number.
+    ConfirmedBy(u64),
+}
+
+#[derive(Clone, Default)]
+pub(in super::super) struct StageTimer {
+    /// When the current stage started, or its query was last resent.
+    pub(in super::super) since: Duration,
+    pub(in super::super) due: Option<Duration>,
+}
+
+/// The entries that travel between this seat and the key's home seat.
+#[derive(Clone, Default, Hash)]
+pub(in super::super) struct Forwarding {
+    /// Whether this seat has forwarded one. If that times out, it proposes the entry itself.
+    pub(in super::super) has_sent: bool,
     /// The seats that have forwarded entries to this one since it last announced a decision.
-    pub(in super::super) forwarders: Seats,
-    /// The seats that were sent the Accept again after a Fetch, in this stage.
-    pub(in super::super) resent: Seats,
-    /// The number of inconclusive reads. From two on, the attempt runs a ballot instead.
-    pub(in super::super) unsure: u32,
-    /// The request whose entry was in force when a quorum accepted it.
-    pub(in super::super) won_in_force: Option<RequestId>,
-    /// The number of the last query in which a quorum confirmed that the entry is in force, 1 if only another seat's
-    /// did, or 0.
-    pub(in super::super) in_force: u64,
-    /// The end registers that the attempt waits for.
+    pub(in super::super) senders: Seats,
+}
+
+/// Where the indexes of [`Attempts`](super::attempts::Attempts) refer to an attempt.
+#[derive(Clone)]
+pub(in super::super) struct Indexed {
+    /// Its place in the list of keys that have an attempt.
+    pub(super) position: usize,
+    /// The end registers that it waits for.
     pub(in super::super) ends: Vec<Slot>,
     /// The queries of its requests' inquiries.
     pub(in super::super) inquiries: Vec<u64>,
-    pub(in super::super) share: Share,
-    pub(in super::super) line: Line,
 }
 
 /// What an attempt is doing.
@@ -96,7 +114,7 @@ impl Stage {
 }
 
 impl Hash for Attempt {
-    /// For the model checker. The awaited end registers are hashed with their keys, as dependents.
+    /// For the model checker.
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         let Self {
             generation,
@@ -104,30 +122,20 @@ impl Hash for Attempt {
             query,
             pending,
             queued,
-            tries,
-            seen,
-            forwarded,
-            forwarders,
-            unsure,
-            resent,
-            won_in_force,
+            winner,
             in_force,
-            // The remaining time is hashed separately, relative to the replica's clock.
-            due: _,
-            // It matters only for large messages, which models do not have.
-            since: _,
-            // It only shortens a backoff.
-            collided: _,
-            position: _,
-            ends: _,
-            inquiries: _,
+            retries,
+            forwarding,
+            // The remaining time is hashed separately. The start matters only for large messages, which models lack.
+            timer: _,
+            // The awaited end registers are hashed with their keys, as dependents.
+            indexed: _,
             // Models have no quotas.
             share: _,
             // It only delays proposals, which the stage shows.
             line: _,
         } = self;
-        (generation, stage, query, pending, queued, tries, seen).hash(hasher);
-        (forwarded, forwarders, unsure, resent, won_in_force, in_force).hash(hasher);
+        (generation, stage, query, pending, queued, winner, in_force, retries, forwarding).hash(hasher);
     }
 }
 
@@ -137,22 +145,14 @@ impl Attempt {
             generation,
             stage: Stage::Idle,
             query: 0,
-            since: Duration::ZERO,
-            due: None,
-            position,
             pending: Vec::with_capacity(1),
             queued: Vec::new(),
-            tries: 0,
-            collided: 0,
-            seen: Round(0),
-            forwarded: false,
-            forwarders: Seats::default(),
-            resent: Seats::default(),
-            unsure: 0,
-            won_in_force: None,
-            in_force: 0,
-            ends: Vec::new(),
-            inquiries: Vec::new(),
+            winner: None,
+            in_force: InForce::Unknown,
+            timer: StageTimer::default(),
+            retries: Retries::default(),
+            forwarding: Forwarding::default(),
+            indexed: Indexed { position, ends: Vec::new(), inquiries: Vec::new() },
             share: Share::default(),
             line: Line::default(),
         }
@@ -163,11 +163,11 @@ impl Attempt {
         debug_assert!(generation >= self.generation, "an attempt never returns to an earlier generation");
         self.generation = generation;
         self.stage = Stage::Idle;
-        self.forwarded = false;
+        self.forwarding.has_sent = false;
         // Any duel is decided. Otherwise the backoff would grow for as long as requests overlap.
-        (self.unsure, self.tries) = (0, 0);
-        self.won_in_force = None;
-        self.in_force = 0;
+        (self.retries.reads, self.retries.count) = (Reads::Promising, 0);
+        self.winner = None;
+        self.in_force = InForce::Unknown;
         self.pending.iter_mut().chain(&mut self.queued).for_each(|pending| pending.fresh_from = None);
     }
 
@@ -179,10 +179,10 @@ impl Attempt {
         ) {
             self.stage = Stage::Idle;
         }
-        (self.forwarded, self.unsure) = (false, 0);
+        (self.forwarding.has_sent, self.retries.reads) = (false, Reads::Promising);
         self.settle(entry);
         if entry.revision() > 0 {
-            self.tries = 0;
+            self.retries.count = 0;
             // Hedged swaps arrive in any order, but the losers of this revision are older than swaps of the next.
             let mut leading = self.pending.iter().map_while(Pending::swap);
             if let Some(loser) = leading.position(|swap| swap.fate == Fate::Lost) {
@@ -291,24 +291,21 @@ impl Attempt {
     /// The votes for `request` show that its entry was in force. It has won, whatever happens to the entry later.
     pub(in super::super) fn record_win(&mut self, generation: Generation, request: RequestId) {
         if self.generation == generation {
-            self.won_in_force = Some(request);
-            self.in_force = self.in_force.max(1);
+            self.winner = Some(request);
+            if self.in_force == InForce::Unknown {
+                self.in_force = InForce::Announced;
+            }
         }
-    }
-
-    /// Counts the current query as a failed try, once, however many acceptors refuse it.
-    pub(in super::super) fn record_collision(&mut self) {
-        self.tries += u32::from(std::mem::replace(&mut self.collided, self.query) != self.query);
     }
 
     /// How long to wait for a quorum before retrying.
     pub(in super::super) fn timeout(&self, cx: &mut Context) -> Duration {
-        cx.draw(timeouts::quorum(cx, self.tries))
+        cx.draw(timeouts::quorum(cx, self.retries.count))
     }
 
     /// What it needs from other seats in this stage.
     pub(in super::super) fn awaited(&self, quorum: usize) -> Option<Awaited> {
-        let tries = self.tries;
+        let tries = self.retries.count;
         match &self.stage {
             Stage::Idle | Stage::Waiting | Stage::Yielding => None,
             Stage::BackingOff => Some(Awaited::Rival { tries }),
@@ -357,11 +354,14 @@ impl Attempt {
             entry.into_iter().flat_map(|entry| entry.leases.iter().cloned()).collect();
         // Puts that an earlier query has told to wait need no answer from this one. They go last, or they would starve
         // others.
-        let in_force = if entry.is_some_and(|entry| !entry.is_permanent()) { self.in_force } else { 0 };
+        let in_force =
+            if entry.is_some_and(|entry| !entry.is_permanent()) { self.in_force } else { InForce::Unknown };
+        let was_told =
+            |pending: &Pending| matches!(in_force, InForce::ConfirmedBy(query) if pending.joined < query);
         for is_waiting in [false, true] {
             for pending in &mut self.pending {
                 let Some(own) = pending.entry().filter(|own| !own.is_permanent()) else { continue };
-                if is_waiting != (pending.waits() && pending.joined < in_force) {
+                if is_waiting != (pending.waits() && was_told(pending)) {
                     continue;
                 }
                 if leases.len() < limit {

@@ -24,7 +24,7 @@ use crate::types::{Entry, Generation, KeyId, Lease, Seat, Seats};
 pub(crate) struct Attempts {
     /// A key with an attempt is pinned.
     by_slot: Table<Slot, Box<Attempt>>,
-    /// The keys that have an attempt. `Attempt::position` is the index into this.
+    /// The keys that have an attempt. `Indexed::position` is the index into this.
     slots: Vec<Slot>,
     /// Keys whose attempts have to advance. A slot in here may be stale.
     woken: VecDeque<Slot>,
@@ -80,9 +80,9 @@ impl Attempts {
     /// Lets the replies to an attempt's current inquiries find it.
     pub(in super::super) fn index_inquiries(&mut self, slot: Slot) {
         let Some(attempt) = self.by_slot.get_mut(&slot) else { return };
-        attempt.inquiries.drain(..).for_each(|query| _ = self.queries.remove(&query));
+        attempt.indexed.inquiries.drain(..).for_each(|query| _ = self.queries.remove(&query));
         for (query, _) in attempt.pending.iter().filter_map(Pending::inquiry) {
-            attempt.inquiries.push(query);
+            attempt.indexed.inquiries.push(query);
             self.queries.insert(query, slot);
         }
     }
@@ -94,7 +94,7 @@ impl Attempts {
     /// A seat may have lost what it knew, or the seats have changed. That ends all inquiries.
     pub(crate) fn end_term(&mut self, records: &Records) {
         self.term += 1;
-        self.wake_those(records, &|attempt| !attempt.inquiries.is_empty());
+        self.wake_those(records, &|attempt| !attempt.indexed.inquiries.is_empty());
     }
 
     fn wake_those(&mut self, records: &Records, is_concerned: &dyn Fn(&Attempt) -> bool) {
@@ -217,21 +217,21 @@ impl Attempts {
         let Some(attempt) = expected(self.by_slot.remove(&slot)) else {
             return;
         };
-        for end in attempt.ends {
+        for end in attempt.indexed.ends {
             self.end_waiters.remove(records, end, slot);
         }
-        for query in attempt.inquiries.iter().chain([&attempt.query]) {
+        for query in attempt.indexed.inquiries.iter().chain([&attempt.query]) {
             self.queries.remove(query);
         }
         self.in_flight.remove(slot, attempt.share);
-        if let Some(due) = attempt.due {
+        if let Some(due) = attempt.timer.due {
             self.timers.remove(&(due, slot));
         }
-        self.slots.swap_remove(attempt.position);
-        if let Some(moved) = self.slots.get(attempt.position).copied()
+        self.slots.swap_remove(attempt.indexed.position);
+        if let Some(moved) = self.slots.get(attempt.indexed.position).copied()
             && let Some(other) = self.running_mut(moved)
         {
-            other.position = attempt.position;
+            other.indexed.position = attempt.indexed.position;
         }
         records.unpin(slot);
         records.close(slot);
@@ -288,7 +288,7 @@ impl Attempts {
             cx.await_seats(cx.now);
         }
         if let Some(attempt) = self.running_mut(slot) {
-            (attempt.stage, attempt.since, attempt.resent) = (stage, cx.now, Seats::default());
+            (attempt.stage, attempt.timer.since, attempt.retries.resent) = (stage, cx.now, Seats::default());
             self.set_timer(slot, cx.after(timeout));
         }
     }
@@ -303,7 +303,7 @@ impl Attempts {
     /// Sets or moves an attempt's only timer.
     pub(in super::super) fn set_timer(&mut self, slot: Slot, at: Duration) {
         let Some(attempt) = self.running_mut(slot) else { return };
-        let before = attempt.due.replace(at);
+        let before = attempt.timer.due.replace(at);
         if before != Some(at) {
             if let Some(before) = before {
                 self.timers.remove(&(before, slot));
@@ -324,7 +324,7 @@ impl Attempts {
         {
             self.timers.remove(&(at, slot));
             if let Some(attempt) = self.running_mut(slot) {
-                attempt.due = None;
+                attempt.timer.due = None;
                 due.push((at, slot));
             }
         }
@@ -363,7 +363,7 @@ impl Attempts {
             records.find(id).and_then(|slot| self.get_mut(slot).zip(records.get(slot)))
             && attempt.has_proposed()
             && record.held().learned(attempt.generation).is_some()
-            && attempt.resent.insert(to.seat)
+            && attempt.retries.resent.insert(to.seat)
             && let Some(accept) = attempt.current_query(cx, id)
         {
             to.reply(cx, accept);
@@ -375,7 +375,7 @@ impl Attempts {
         let mut waiting = 0;
         for attempt in self.slots.iter().filter_map(|slot| self.get(*slot)) {
             if attempt.stage.awaits_seats() {
-                cx.await_seats(attempt.since);
+                cx.await_seats(attempt.timer.since);
                 waiting += 1;
             }
         }
@@ -407,7 +407,7 @@ impl Attempts {
             if !matches!(attempt.stage, Stage::Waiting | Stage::Ending) {
                 attempt.stage = Stage::Idle;
             }
-            attempt.forwarded = false;
+            attempt.forwarding.has_sent = false;
             let query = std::mem::take(&mut attempt.query);
             self.queries.remove(&query);
             self.wake(slot);
@@ -422,9 +422,9 @@ impl Attempts {
     /// Has an attempt woken when an end register is decided. See [`release_unused_ends`](Self::release_unused_ends).
     pub(in super::super) fn await_end(&mut self, records: &mut Records, slot: Slot, end: &KeyId) {
         let end = records.open(end);
-        match self.running_mut(slot).filter(|attempt| !attempt.ends.contains(&end)) {
+        match self.running_mut(slot).filter(|attempt| !attempt.indexed.ends.contains(&end)) {
             Some(attempt) => {
-                attempt.ends.push(end);
+                attempt.indexed.ends.push(end);
                 self.end_waiters.add(records, end, slot);
             }
             None => records.close(end),
@@ -438,18 +438,18 @@ impl Attempts {
     pub(in super::super) fn release_unused_ends(&mut self, records: &mut Records, slot: Slot) {
         let Some(attempt) = self.by_slot.get_mut(&slot) else { return };
         // The leases that it is ending need not be named by any entry that this seat has.
-        if attempt.ends.is_empty() || matches!(attempt.stage, Stage::Ending) {
+        if attempt.indexed.ends.is_empty() || matches!(attempt.stage, Stage::Ending) {
             return;
         }
         let held = records.get(slot).and_then(|record| record.held().entry());
         let requested = attempt.pending.iter().chain(&attempt.queued).filter_map(Pending::entry);
         let named = requested.chain(held).flat_map(|entry| &entry.leases);
         let count = named.clone().count();
-        if attempt.ends.len() <= count + count / 4 {
+        if attempt.indexed.ends.len() <= count + count / 4 {
             return;
         }
         let named: Set<Lease> = named.cloned().collect();
-        attempt.ends.retain(|end| {
+        attempt.indexed.ends.retain(|end| {
             let is_named = records.lease_of_end(*end).is_some_and(|lease| named.contains(&lease));
             if !is_named {
                 self.end_waiters.remove(records, *end, slot);
@@ -490,12 +490,15 @@ impl Attempts {
     /// Asserts that an attempt that has just advanced can be found, and will be woken again.
     pub(in super::super) fn check(&self, records: &Records, slot: Slot) {
         let Some(attempt) = self.get(slot).filter(|_| cfg!(debug_assertions)) else { return };
-        debug_assert_eq!(self.slots.get(attempt.position), Some(&slot));
+        debug_assert_eq!(self.slots.get(attempt.indexed.position), Some(&slot));
         debug_assert!(attempt.generation >= records.generation(slot), "it lags behind its own acceptor");
         let is_needed = !attempt.pending.is_empty() || attempt.has_proposed() || attempt.line.has_turn();
         debug_assert!(is_needed, "nobody needs it");
         let is_idle = matches!(attempt.stage, Stage::Idle);
-        debug_assert!(is_idle || attempt.due.is_some(), "it has no timer, so a lost message would stop it");
+        debug_assert!(
+            is_idle || attempt.timer.due.is_some(),
+            "it has no timer, so a lost message would stop it"
+        );
         if matches!(attempt.stage, Stage::Reading { .. } | Stage::Proposing { .. }) {
             debug_assert_eq!(self.queried(attempt.query), Some(slot), "its replies would not find it");
         }

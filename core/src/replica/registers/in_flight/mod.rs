@@ -5,6 +5,7 @@
 //! | [`answers`] | What each pending request is told |
 //! | [`pending`] | A request that waits for a key |
 //! | [`attempt`], [`attempts`] | For each key with pending requests: the current query, and its timer |
+//! | [`retries`] | How that attempt's earlier queries have failed |
 //! | [`swap`], [`sent`] | What is known of a write's fate |
 //! | [`undecided`] | Votes that this seat finishes itself unless it learns their outcome |
 //! | [`end_waiters`], [`tally`] | The attempts that wait for a lease's end, or count shared votes |
@@ -17,6 +18,7 @@ pub(super) mod end_waiters;
 pub(super) mod passengers;
 pub(super) mod pending;
 pub(super) mod queueing;
+pub(super) mod retries;
 pub(super) mod sent;
 pub(super) mod swap;
 pub(super) mod tally;

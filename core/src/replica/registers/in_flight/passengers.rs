@@ -47,7 +47,7 @@ pub(in super::super) fn offer(
 
 /// Answers the passengers of a swap that has just won. `learned` is any revision of the attempt's generation.
 pub(in super::super) fn answer(cx: &mut Context, attempt: &mut Attempt, learned: &Entry) {
-    let won = attempt.won_in_force;
+    let won = attempt.winner;
     let Some(carrier) = attempt.swaps().find(|swap| Some(swap.request) == won) else { return };
     let SwapKind::Set { offered } = &mut carrier.kind else { return };
     let (mut expected, mut offered) = (carrier.expected, std::mem::take(offered));

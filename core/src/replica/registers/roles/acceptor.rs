@@ -158,7 +158,7 @@ impl AcceptorHandler<'_> {
             };
             self.attempts.join(self.cx, records, slot, register.generation, Origin::Cluster, goal);
             if let Some(attempt) = self.attempts.running_mut(slot) {
-                attempt.forwarders.insert(from.seat);
+                attempt.forwarding.senders.insert(from.seat);
             }
         }
     }

@@ -163,7 +163,7 @@ impl LearnerHandler<'_> {
         }
         for slot in self.attempts.take_affected(&mut self.table.records, end, attached) {
             let Some(attempt) = self.attempts.running_mut(slot) else { continue };
-            attempt.ends.retain(|other| *other != end);
+            attempt.indexed.ends.retain(|other| *other != end);
             attempt.take_queued(|queued| queued.leases.contains(lease));
             if matches!(attempt.stage, Stage::Ending | Stage::Waiting) {
                 attempt.stage = Stage::Idle;

@@ -12,7 +12,7 @@ use crate::replica::policy::size::row_size;
 use crate::replica::policy::{routes, timeouts};
 use crate::replica::registers::expected;
 use crate::replica::registers::in_flight::answers::{answer_from_store, answer_with_hints};
-use crate::replica::registers::in_flight::attempt::{Attempt, Stage};
+use crate::replica::registers::in_flight::attempt::{Attempt, InForce, Stage};
 use crate::replica::registers::in_flight::attempts::Attempts;
 use crate::replica::registers::in_flight::pending::{Admission, Pending};
 use crate::replica::registers::in_flight::queueing;
@@ -140,7 +140,11 @@ impl ProposerHandler<'_> {
                     && first.admission == Admission::Unchecked
                     && self.cx.rules.read_before_refusing() =>
             {
-                return Some(if attempt.unsure > 1 { Step::Ballot(None) } else { Step::Read(None) });
+                return Some(if attempt.retries.needs_ballot() {
+                    Step::Ballot(None)
+                } else {
+                    Step::Read(None)
+                });
             }
             Verdict::Full => {
                 let refused = attempt.pending.remove(index);
@@ -187,7 +191,7 @@ impl ProposerHandler<'_> {
             if active.next().is_none() {
                 return Step::Yield(expected(attempt.next_review()).unwrap_or(self.cx.now));
             }
-            return if attempt.unsure > 1 { Step::Ballot(None) } else { Step::Read(None) };
+            return if attempt.retries.needs_ballot() { Step::Ballot(None) } else { Step::Read(None) };
         };
         // This seat's own acceptor may refuse a roster for a while, and then does not know that round 0 was used.
         if Bootstrap::decides(record.id()) || record.is_roster() {
@@ -212,7 +216,7 @@ impl ProposerHandler<'_> {
         let waits = |pending: &Pending| {
             pending.waits()
                 && !entry.is_permanent()
-                && attempt.in_force > 0
+                && attempt.in_force != InForce::Unknown
                 && pending.entry().is_some_and(|own| own.request != entry.request)
         };
         let is_active = |pending: &&Pending| !waits(pending) && !pending.is_set_aside(attempt.generation);
@@ -221,7 +225,7 @@ impl ProposerHandler<'_> {
         };
         let Some(own) = oldest.swap().and_then(|swap| swap.candidate(rules, attempt.generation, entry))
         else {
-            let is_blocked = oldest.fresh_from > Some(entry.revision()) && attempt.unsure > 1;
+            let is_blocked = oldest.fresh_from > Some(entry.revision()) && attempt.retries.needs_ballot();
             return if is_blocked || oldest.finishes() || self.has_orphaned_vote(record) {
                 Step::Ballot(None)
             } else {
@@ -255,7 +259,7 @@ impl ProposerHandler<'_> {
     }
 
     fn forward_or_ballot(&self, attempt: &Attempt, own: Entry, home: Option<LinkId>) -> Step {
-        match home.filter(|home| !attempt.forwarded && routes::forwards(self.cx, &own, *home)) {
+        match home.filter(|home| !attempt.forwarding.has_sent && routes::forwards(self.cx, &own, *home)) {
             Some(home) => Step::Forward(home, own),
             None => Step::Ballot(Some(own)),
         }
@@ -291,11 +295,11 @@ impl ProposerHandler<'_> {
     /// Delays the first try for an observer if the policy asks for that. Returns whether it does.
     fn delay_ballot(&mut self, slot: Slot) -> bool {
         if let Some(attempt) = self.attempts.running_mut(slot)
-            && attempt.tries == 0
+            && attempt.retries.count == 0
             && let Some(Pending { origin: Origin::Observer(..), .. }) = attempt.pending.first()
             && let Some(delay) = timeouts::before_observers_ballot(self.cx)
         {
-            attempt.tries = 1;
+            attempt.retries.count = 1;
             self.attempts.start(self.cx, slot, Stage::BackingOff, delay);
             return true;
         }
@@ -312,7 +316,7 @@ impl ProposerHandler<'_> {
         let promised = self.records.get(slot).and_then(|record| record.held().promised());
         let seen = promised
             .filter(|_| self.electorate.is_bootstrapped())
-            .map_or(attempt.seen, |ballot| ballot.round.max(attempt.seen));
+            .map_or(attempt.retries.seen, |ballot| ballot.round.max(attempt.retries.seen));
         let round = match !self.electorate.is_bootstrapped() && self.cx.rules.distinct_bootstrap_ballots() {
             true => self.cx.next_bootstrap_round(seen),
             false => self.cx.next_round(seen),
@@ -360,7 +364,7 @@ impl ProposerHandler<'_> {
         let length = entry.value.cbor().len();
         self.cx.outbox.send(&[home], &Message::Forward { register, entry });
         if let Some(attempt) = self.attempts.running_mut(slot) {
-            attempt.forwarded = true;
+            attempt.forwarding.has_sent = true;
         }
         self.attempts.start(
             self.cx,
@@ -384,14 +388,14 @@ impl ProposerHandler<'_> {
         let Some((attempt, record)) = self.attempts.running_mut(slot).zip(self.records.opened(slot)) else {
             return;
         };
-        let since = attempt.since;
+        let since = attempt.timer.since;
         let awaited = attempt.awaited(self.electorate.quorum());
         if let Some(at) = awaited.and_then(|awaited| awaited.postponed(cx, since)) {
             return self.attempts.set_timer(slot, at);
         }
         let has_failed = match &attempt.stage {
             Stage::Reading { reader, .. } if reader.answered() >= self.electorate.quorum() => {
-                attempt.unsure += 1;
+                attempt.retries.record_inconclusive_read();
                 true
             }
             Stage::Proposing { proposer, .. } => {
@@ -402,7 +406,7 @@ impl ProposerHandler<'_> {
                     && record.held().accepted().is_none()
                     && proposer.proposed().is_some_and(is_unwanted);
                 // Other seats may still choose it, so the next ballot waits longer for their votes.
-                attempt.tries += u32::from(is_abandoned);
+                attempt.retries.count += u32::from(is_abandoned);
                 is_abandoned || proposer.is_refused()
             }
             Stage::Forwarded { home, length, .. } if timeouts::extends_forward(cx, *home, *length, since) => {
@@ -412,14 +416,14 @@ impl ProposerHandler<'_> {
         };
         let is_useful = !has_failed && !attempt.pending.is_empty();
         let Some(query) = attempt.current_query(cx, record.id()).filter(|_| is_useful) else {
-            (attempt.in_force, attempt.stage) = (0, Stage::Idle);
+            (attempt.in_force, attempt.stage) = (InForce::Unknown, Stage::Idle);
             return self.attempts.wake(slot);
         };
-        attempt.tries += 1;
+        attempt.retries.count += 1;
         // Other acceptors probably hold the same entry, and send it in each reply.
         let reply_length = record.held().entry().map_or(0, |entry| entry.value.cbor().len());
         if cx.outbox.send_again(self.electorate.others(record.id()), &query, reply_length, since) {
-            attempt.since = cx.now;
+            attempt.timer.since = cx.now;
         }
         // This seat's own acceptor has answered, unless it is refusing a roster for a while.
         if record.is_roster() {

@@ -12,10 +12,11 @@ use crate::replica::policy::queue::Queues;
 use crate::replica::policy::timeouts::{self, Collision};
 use crate::replica::registers::expected;
 use crate::replica::registers::in_flight::answers::{answer_absent, answer_from_quorum};
-use crate::replica::registers::in_flight::attempt::{Attempt, Stage};
+use crate::replica::registers::in_flight::attempt::{Attempt, InForce, Stage};
 use crate::replica::registers::in_flight::attempts::Attempts;
 use crate::replica::registers::in_flight::pending::{Pending, Votes, retain};
 use crate::replica::registers::in_flight::queueing;
+use crate::replica::registers::in_flight::retries::Reads;
 use crate::replica::registers::in_flight::undecided::weight;
 use crate::replica::registers::stored::fences::Fences;
 use crate::replica::registers::stored::table::Table;
@@ -95,7 +96,7 @@ impl ReplyHandler<'_> {
                 // A vote for a higher ballot can have arrived since, and still has to be finished.
                 let has_later_vote = record.held().accepted().is_some_and(|(voted, _)| voted > ballot);
                 retain(&mut attempt.pending, &mut |pending| has_later_vote || !pending.finishes());
-                (attempt.stage, attempt.unsure) = (Stage::Idle, 0);
+                (attempt.stage, attempt.retries.reads) = (Stage::Idle, Reads::Promising);
             }
             Step::OwnEnded(leases) => {
                 self.attempts.end_leases(self.cx, &mut self.table.records, slot, &leases)
@@ -124,12 +125,12 @@ impl ReplyHandler<'_> {
         };
         self.cx.outbox.send(self.electorate.others(id), &decided);
         self.standbys.notify(self.cx, &decided, &entry);
-        attempt.forwarders = Seats::default();
+        attempt.forwarding.senders = Seats::default();
         if in_force {
             attempt.record_win(generation, entry.writer());
             attempt.record_losers(self.cx.rules, &entry);
             // Queued puts need no further read to know that they must wait.
-            attempt.in_force = reply.query.number;
+            attempt.in_force = InForce::ConfirmedBy(reply.query.number);
         }
         self.learn(reply.slot, generation, entry);
     }
@@ -140,7 +141,7 @@ impl ReplyHandler<'_> {
         let acceptors = self.acceptors(reply.slot);
         let Some(attempt) = reply.attempt(self.attempts, self.cx.rules.match_queries()) else { return };
         let Stage::Proposing { proposer, .. } = &mut attempt.stage else { return };
-        attempt.seen = attempt.seen.max(promised.round);
+        attempt.retries.seen = attempt.retries.seen.max(promised.round);
         if proposer.refuse(reply.from, acceptors) {
             self.cx.counters.outbid += 1;
             self.back_off(reply.slot);
@@ -156,7 +157,7 @@ impl ReplyHandler<'_> {
         let acceptors = self.acceptors(slot);
         let query = reply.query.number;
         if let Some(attempt) =
-            self.attempts.get_mut(slot).filter(|attempt| attempt.inquiries.contains(&query))
+            self.attempts.get_mut(slot).filter(|attempt| attempt.indexed.inquiries.contains(&query))
         {
             return attempt
                 .pending
@@ -184,21 +185,21 @@ impl ReplyHandler<'_> {
                 answer_absent(self.cx, attempt, attempt.query);
                 attempt.stage = Stage::Idle;
                 // A request to finish a vote knows that there is one, and goes straight to a ballot.
-                attempt.unsure = if attempt.pending.iter().any(Pending::finishes) { 2 } else { 0 };
+                attempt.retries.reads = if attempt.pending.iter().any(Pending::finishes) {
+                    Reads::Futile
+                } else {
+                    Reads::Promising
+                };
             }
             Verdict::Unsure if reader.answered() < acceptors => self.limit_wait(slot),
             Verdict::Unsure => self.handle_unsure(slot),
         }
     }
 
-    /// A write in progress makes a read inconclusive, so the first time the attempt waits instead of outbidding it.
     fn handle_unsure(&mut self, slot: Slot) {
         let Some(attempt) = self.attempts.running_mut(slot) else { return };
-        attempt.unsure += 1;
-        match attempt.unsure {
-            1 => self.back_off(slot),
-            _ => attempt.stage = Stage::Idle,
-        }
+        attempt.retries.record_inconclusive_read();
+        if attempt.retries.needs_ballot() { attempt.stage = Stage::Idle } else { self.back_off(slot) }
     }
 
     /// A read has found that `entry` is chosen.
@@ -232,9 +233,10 @@ impl ReplyHandler<'_> {
     fn limit_wait(&mut self, slot: Slot) {
         let delay = self.backoff(slot).saturating_add(timeouts::STRAGGLERS);
         let at = self.cx.after(delay);
-        if let Some(attempt) = self.attempts.running_mut(slot).filter(|attempt| attempt.due > Some(at)) {
+        if let Some(attempt) = self.attempts.running_mut(slot).filter(|attempt| attempt.timer.due > Some(at))
+        {
             if matches!(attempt.stage, Stage::Proposing { .. }) {
-                attempt.record_collision();
+                attempt.retries.record_collision(attempt.query);
             }
             self.attempts.set_timer(slot, at);
         }
@@ -243,20 +245,21 @@ impl ReplyHandler<'_> {
     fn back_off(&mut self, slot: Slot) {
         let delay = self.backoff(slot);
         let Some(attempt) = self.attempts.running_mut(slot) else { return };
-        attempt.record_collision();
+        attempt.retries.record_collision(attempt.query);
         self.attempts.start(self.cx, slot, Stage::BackingOff, delay);
     }
 
     fn backoff(&mut self, slot: Slot) -> Duration {
         let cx = &mut *self.cx;
         let Some(attempt) = self.attempts.running(slot) else { return Duration::ZERO };
-        let transfer = (weight(&self.table.records, slot) > 1).then(|| cx.now.saturating_sub(attempt.since));
+        let transfer =
+            (weight(&self.table.records, slot) > 1).then(|| cx.now.saturating_sub(attempt.timer.since));
         let has_rival = match attempt.stage {
             Stage::Proposing { .. } => true,
             Stage::Reading { .. } => false,
             _ => self.table.records.get(slot).is_some_and(|record| record.held().accepted().is_some()),
         };
-        cx.draw(Collision { tries: attempt.tries, transfer, has_rival }.backoff(cx))
+        cx.draw(Collision { tries: attempt.retries.count, transfer, has_rival }.backoff(cx))
     }
 
     /// The number of reachable acceptors of a key, including this seat's.

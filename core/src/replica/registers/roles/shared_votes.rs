@@ -32,7 +32,7 @@ pub(super) fn request(
     let is_waiting = |pending: &Pending| pending.place.is_held() && pending.swap().is_some();
     let is_only_rival = || attempt.pending.iter().any(is_waiting) && rivals.count(id) == 1;
     for &(to, link) in electorate.voters() {
-        if attempt.forwarders.contains(to) && routes::shares_votes(cx, link, is_only_rival) {
+        if attempt.forwarding.senders.contains(to) && routes::shares_votes(cx, link, is_only_rival) {
             let register = Register { id: id.clone(), generation: attempt.generation };
             let message = Message::ShareVote { register, to };
             cx.outbox.send(electorate.voter_links(), &message);
