@@ -152,7 +152,7 @@ impl FromStr for SwapId {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{Span, page_of};
+    use crate::types::{Lease, NodeId, Span, page_of};
 
     #[test]
     fn rejects_malformed_swap_id() {
@@ -169,6 +169,7 @@ mod tests {
         assert_eq!(SwapId::of_row(&id.plain_row(), &Value::from_wire(&id.number())), Some(id));
         assert_eq!(Span::of(&id.row()), None);
         assert_eq!(Span::of(&id.plain_row()), None);
-        assert_eq!(SwapId::of_row(&page_of(&id.lease()).0, &Value::from_wire(&id.number())), None);
+        let namesake = Lease::Session { node: NodeId(id.lane()), boot: u64::MAX, n: id.number() };
+        assert_eq!(SwapId::of_row(&page_of(&namesake).0, &Value::from_wire(&id.number())), None);
     }
 }

@@ -1,21 +1,91 @@
-//! How receipts and horizons travel in the lease lists of queries and replies (`docs/internals/formats.md`).
+//! What a query asks an acceptor about, and what the reply flags (`docs/internals/formats.md`).
 //!
-//! Messages have no fields for them, so each is written as a session with a boot number that no node reaches.
+//! Messages have only a list of leases for both. So receipts and horizons are written as sessions with a boot number
+//! that no node reaches, and only this module knows that.
 
+use crate::sorted::{Gather, Set};
 use crate::types::{Generation, Horizon, KeyVersion, Lease, NodeId, SwapId};
 
 const RECEIPT_BOOT: u64 = u64::MAX;
 const HORIZON_BOOT: u64 = u64::MAX - 1;
 
-impl SwapId {
-    /// The lease that a query names to ask for the receipt, and that an acceptor flags if it has it.
-    pub(crate) fn lease(self) -> Lease {
-        Lease::Session { node: NodeId(self.lane()), boot: RECEIPT_BOOT, n: self.number() }
+/// One question of a query.
+#[derive(Clone, Copy)]
+pub(crate) enum Subject<'a> {
+    /// Has the acceptor accepted or learned the end of this lease?
+    Lease(&'a Lease),
+    /// Does it have the receipt of this swap?
+    Receipt(SwapId),
+}
+
+impl<'a> Subject<'a> {
+    fn from_wire(lease: &'a Lease) -> Self {
+        let receipt = match *lease {
+            Lease::Session { node, boot: RECEIPT_BOOT, n } => SwapId::new(node.0, n),
+            _ => None,
+        };
+        receipt.map_or(Self::Lease(lease), Self::Receipt)
     }
 
-    pub(crate) fn of_lease(lease: &Lease) -> Option<Self> {
-        let Lease::Session { node, boot: RECEIPT_BOOT, n } = *lease else { return None };
-        Self::new(node.0, n)
+    fn to_wire(self) -> Lease {
+        match self {
+            Self::Lease(lease) => lease.clone(),
+            Self::Receipt(swap) => {
+                Lease::Session { node: NodeId(swap.lane()), boot: RECEIPT_BOOT, n: swap.number() }
+            }
+        }
+    }
+}
+
+/// The subjects of a query that is being put together, each once.
+#[derive(Default)]
+pub(crate) struct Asking(Set<Lease>);
+
+impl Asking {
+    pub(crate) fn add_leases(&mut self, leases: &[Lease]) {
+        self.0.extend(leases.iter().cloned());
+    }
+
+    pub(crate) fn add_receipt(&mut self, swap: SwapId) {
+        self.0.insert(Subject::Receipt(swap).to_wire());
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(crate) fn finish(self) -> Asked {
+        Asked(self.0.into_iter().gather())
+    }
+}
+
+/// The subjects of a query.
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct Asked(Vec<Lease>);
+
+impl Asked {
+    pub(crate) fn leases(leases: &[Lease]) -> Self {
+        Self(leases.to_vec())
+    }
+
+    pub(crate) fn receipt(swap: SwapId) -> Self {
+        Self(vec![Subject::Receipt(swap).to_wire()])
+    }
+
+    pub(crate) fn from_wire(asked: Vec<Lease>) -> Self {
+        Self(asked)
+    }
+
+    pub(crate) fn to_wire(&self) -> Vec<Lease> {
+        self.0.clone()
+    }
+
+    pub(crate) fn subjects(&self) -> impl Iterator<Item = Subject<'_>> {
+        self.0.iter().map(Subject::from_wire)
+    }
+
+    pub(crate) fn has_lease(&self, lease: &Lease) -> bool {
+        self.0.contains(lease)
     }
 }
 
@@ -28,24 +98,52 @@ pub(crate) struct Horizons {
     pub(crate) merged: Horizon,
 }
 
-impl Horizons {
-    /// Ends a reply's flags. The merged horizon comes last, and stands for both if they are equal.
-    pub(crate) fn append_to(self, flagged: &mut Vec<Lease>) {
-        flagged.extend((self.own < self.merged).then(|| write(self.own)));
-        flagged.push(write(self.merged));
+/// The subjects for which an acceptor's answer is yes, and its horizons.
+#[derive(Default)]
+pub(crate) struct Flags(Vec<Lease>);
+
+impl Flags {
+    pub(crate) fn add(&mut self, subject: Subject<'_>) {
+        let flag = subject.to_wire();
+        if self.0.last() != Some(&flag) {
+            self.0.push(flag);
+        }
     }
 
-    pub(crate) fn of_flags(flagged: &[Lease]) -> Option<Self> {
-        Some(Self { merged: read(flagged.last()?)?, own: flagged.iter().find_map(read)? })
+    /// The merged horizon comes last, and stands for both if they are equal.
+    pub(crate) fn into_wire(mut self, horizons: Option<Horizons>) -> Vec<Lease> {
+        if let Some(Horizons { own, merged }) = horizons {
+            self.0.extend((own < merged).then(|| write_horizon(own)));
+            self.0.push(write_horizon(merged));
+        }
+        self.0
+    }
+
+    pub(crate) fn from_wire(ended: Vec<Lease>) -> Self {
+        Self(ended)
+    }
+
+    pub(crate) fn has(&self, subject: Subject<'_>) -> bool {
+        !self.0.is_empty() && self.0.contains(&subject.to_wire())
+    }
+
+    pub(crate) fn horizons(&self) -> Option<Horizons> {
+        Some(Horizons { merged: read_horizon(self.0.last()?)?, own: self.0.iter().find_map(read_horizon)? })
+    }
+
+    /// The leases whose end the acceptor has accepted or learned.
+    pub(crate) fn into_leases(mut self) -> Vec<Lease> {
+        self.0.retain(|flag| !matches!(flag, Lease::Session { boot: RECEIPT_BOOT | HORIZON_BOOT, .. }));
+        self.0
     }
 }
 
-fn write(Horizon(version): Horizon) -> Lease {
+fn write_horizon(Horizon(version): Horizon) -> Lease {
     let node = NodeId(u128::from(version.generation.0).to_be_bytes());
     Lease::Session { node, boot: HORIZON_BOOT, n: version.revision }
 }
 
-fn read(lease: &Lease) -> Option<Horizon> {
+fn read_horizon(lease: &Lease) -> Option<Horizon> {
     let Lease::Session { node, boot: HORIZON_BOOT, n } = *lease else { return None };
     Some(Horizon(KeyVersion { generation: Generation(u128::from_be_bytes(node.0) as u64), revision: n }))
 }

@@ -19,7 +19,7 @@ mod swap_kind;
 pub(crate) mod versions;
 
 pub(crate) use announcement::Announcement;
-pub(crate) use flags::Horizons;
+pub(crate) use flags::{Asked, Asking, Flags, Horizons, Subject};
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
 pub use hello::{Claim, Conflict, Hello, Run};

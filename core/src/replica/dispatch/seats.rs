@@ -13,7 +13,7 @@ use crate::replica::registers::{Query, Reply, Vote};
 use crate::replica::runtime::{Sender, Slot, Timer};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, KeyVersion, Register, is_page};
-use crate::wire::{EndedLeases, Message};
+use crate::wire::{Asked, EndedLeases, Flags, Message};
 
 impl Replica {
     /// Borrows the message, which is too large to move from call to call, and may take its contents.
@@ -149,7 +149,11 @@ impl Replica {
             |id: &QueryId, register: &Register| Query { from, id: *id, register: register.clone(), slot };
         match message {
             Message::Prepare { query: id, register, ballot, asked } => {
-                registers.acceptor(cx).handle_prepare(query(id, register), *ballot, asked);
+                registers.acceptor(cx).handle_prepare(
+                    query(id, register),
+                    *ballot,
+                    &Asked::from_wire(asked.clone()),
+                );
             }
             Message::PrepareRevision { query: id, register, ballot, base } => {
                 registers.learner(cx).learn(slot, register.generation, base.clone());
@@ -163,7 +167,7 @@ impl Replica {
                 }
             }
             Message::Read { query: id, register, asked, .. } => {
-                registers.acceptor(cx).handle_read(query(id, register), asked);
+                registers.acceptor(cx).handle_read(query(id, register), &Asked::from_wire(asked.clone()));
             }
             Message::Forward { register, entry } => {
                 registers.acceptor(cx).handle_forward(from, slot, register.clone(), entry.clone());
@@ -224,12 +228,12 @@ impl Replica {
         let mut replies = self.registers.replies(&mut self.cx, self.peers.electorate());
         match message {
             Message::Promise { state, ended, .. } => {
-                replies.handle_promise(reply, state.clone(), take(ended))
+                replies.handle_promise(reply, state.clone(), Flags::from_wire(take(ended)))
             }
             Message::Accepted { flagged, .. } => replies.handle_accepted(reply, *flagged),
             Message::Rejected { promised, .. } => replies.handle_rejected(reply, *promised),
             Message::ReadReply { state, ended, .. } => {
-                replies.handle_read_reply(reply, state.clone(), take(ended))
+                replies.handle_read_reply(reply, state.clone(), Flags::from_wire(take(ended)))
             }
             _ => {}
         }

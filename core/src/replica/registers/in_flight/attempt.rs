@@ -16,10 +16,10 @@ use crate::replica::policy::quota::Share;
 use crate::replica::policy::timeouts::{self, Awaited};
 use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
-use crate::sorted::{Gather, Set};
+use crate::sorted::Set;
 use crate::transport::LinkId;
 use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, RequestId, Seats};
-use crate::wire::{Horizons, Message, SwapKind};
+use crate::wire::{Asked, Asking, Flags, Message, Subject, SwapKind};
 
 /// The state of one key's attempt.
 #[derive(Clone)]
@@ -93,9 +93,9 @@ pub(in super::super) enum Stage {
     /// A put was forwarded to the key's home seat. `length` is the size of its value in bytes.
     Forwarded { home: LinkId, length: usize, votes: SharedVotes },
     /// Reading what a quorum has accepted.
-    Reading { reader: Reader, asked: Vec<Lease> },
+    Reading { reader: Reader, asked: Asked },
     /// A ballot is in progress. If its phase 1 is for a later revision, `base` is the one before.
-    Proposing { proposer: Proposer, asked: Vec<Lease>, base: Option<Box<Entry>> },
+    Proposing { proposer: Proposer, asked: Asked, base: Option<Box<Entry>> },
     /// The end of some lease is being decided.
     Ending,
     /// Its requests wait in the queue or for an inquiry, or a client has the turn.
@@ -203,21 +203,24 @@ impl Attempt {
         self.pending.iter_mut().for_each(|pending| pending.settle(self.generation, chosen));
     }
 
-    /// Marks the swaps whose receipts are among the leases that an acceptor has flagged, or within its horizon.
-    pub(in super::super) fn record_receipts(&mut self, flagged: &[Lease]) {
-        let horizon = Horizons::of_flags(flagged).map(|horizons| horizons.merged);
+    /// Marks the swaps whose receipts an acceptor has flagged, or that are within its horizon.
+    pub(in super::super) fn record_receipts(&mut self, flags: &Flags) {
+        let horizon = flags.horizons().map(|horizons| horizons.merged);
         for swap in self.swaps() {
             swap.is_forgotten |= horizon >= Some(Horizon(swap.expected.next()));
-            if swap.missing_receipt().is_some_and(|receipt| flagged.contains(&receipt)) {
+            if swap.missing_receipt().is_some_and(|receipt| flags.has(Subject::Receipt(receipt))) {
                 swap.fate = Fate::Chosen;
             }
         }
     }
 
     /// Admits the puts with a flagged lease. They may have won in an earlier generation, which a ballot finds out.
-    pub(in super::super) fn admit_flagged(&mut self, flagged: &[Lease]) {
+    pub(in super::super) fn admit_flagged(&mut self, flags: &Flags) {
         for pending in &mut self.pending {
-            if pending.entry().is_some_and(|own| own.leases.iter().any(|lease| flagged.contains(lease))) {
+            if pending
+                .entry()
+                .is_some_and(|own| own.leases.iter().any(|lease| flags.has(Subject::Lease(lease))))
+            {
                 pending.admission = Admission::Admitted;
             }
         }
@@ -324,7 +327,7 @@ impl Attempt {
         let query = QueryId { opening: cx.me.opening, number: self.query };
         Some(match &self.stage {
             Stage::Reading { reader, asked } => {
-                Message::Read { query, epoch: reader.epoch(), register, asked: asked.clone() }
+                Message::Read { query, epoch: reader.epoch(), register, asked: asked.to_wire() }
             }
             Stage::Proposing { proposer, asked, base } => {
                 let ballot = proposer.ballot();
@@ -332,7 +335,7 @@ impl Attempt {
                     Some(entry) => Message::Accept { query, register, ballot, entry },
                     None => match base.as_deref().cloned() {
                         Some(base) => Message::PrepareRevision { query, register, ballot, base },
-                        None => Message::Prepare { query, register, ballot, asked: asked.clone() },
+                        None => Message::Prepare { query, register, ballot, asked: asked.to_wire() },
                     },
                 }
             }
@@ -346,12 +349,12 @@ impl Attempt {
         entries.flat_map(|entry| entry.leases.iter().cloned()).collect()
     }
 
-    /// The leases that the current query names: those of `entry`, then those of pending puts and the receipts of swaps,
+    /// What the current query asks about: the leases of `entry`, then those of pending puts and the receipts of swaps,
     /// until there are `limit`. The replies say nothing about a request that is left out, so it waits for the next
     /// query.
-    pub(in super::super) fn leases_to_ask(&mut self, entry: Option<&Entry>, limit: usize) -> Vec<Lease> {
-        let mut leases: Set<Lease> =
-            entry.into_iter().flat_map(|entry| entry.leases.iter().cloned()).collect();
+    pub(in super::super) fn subjects_to_ask(&mut self, entry: Option<&Entry>, limit: usize) -> Asked {
+        let mut asking = Asking::default();
+        asking.add_leases(entry.map_or(&[], |entry| &entry.leases));
         // Puts that an earlier query has told to wait need no answer from this one. They go last, or they would starve
         // others.
         let in_force =
@@ -364,8 +367,8 @@ impl Attempt {
                 if is_waiting != (pending.waits() && was_told(pending)) {
                     continue;
                 }
-                if leases.len() < limit {
-                    leases.extend(own.leases.iter().cloned());
+                if asking.len() < limit {
+                    asking.add_leases(&own.leases);
                 } else if !is_waiting {
                     pending.joined = self.query;
                 }
@@ -373,11 +376,11 @@ impl Attempt {
         }
         for pending in &mut self.pending {
             match pending.swap().and_then(Swap::missing_receipt) {
-                Some(receipt) if leases.len() < limit => drop(leases.insert(receipt)),
+                Some(receipt) if asking.len() < limit => asking.add_receipt(receipt),
                 Some(_) => pending.joined = self.query,
                 None => {}
             }
         }
-        leases.into_iter().gather()
+        asking.finish()
     }
 }

@@ -9,7 +9,7 @@ use crate::replica::registers::stored::table::Records;
 use crate::replica::runtime::{Context, Event, Origin};
 use crate::rules::Rules;
 use crate::types::{Entry, Generation, Horizon, KeyVersion, Lease, Seat, SwapId, Value};
-use crate::wire::{Horizons, Turn};
+use crate::wire::{Flags, Subject, Turn};
 
 /// The operation that a request performs on a key.
 #[derive(Clone, Debug, Hash)]
@@ -172,24 +172,17 @@ impl Pending {
     }
 
     /// Counts a reply, if it is to this request's inquiry.
-    pub(in super::super) fn count_reply(
-        &mut self,
-        cx: &mut Context,
-        query: u64,
-        from: Seat,
-        flagged: &[Lease],
-    ) {
+    pub(in super::super) fn count_reply(&mut self, cx: &mut Context, query: u64, from: Seat, flags: &Flags) {
         let Some(sent) = &mut self.sent else { return };
         let (asked, written) = (sent.asked(), sent.entry.first_version_in(sent.generation));
         let Some(inquiry) = sent.inquiry.as_mut().filter(|inquiry| inquiry.query == query) else { return };
         inquiry.replied.insert(from);
         // Each seat speaks only for itself here.
-        inquiry.is_forgotten |=
-            Horizons::of_flags(flagged).is_some_and(|horizons| horizons.own >= Horizon(written));
-        for lease in asked.into_iter().filter(|lease| flagged.contains(lease)) {
+        inquiry.is_forgotten |= flags.horizons().is_some_and(|horizons| horizons.own >= Horizon(written));
+        for subject in asked.subjects().filter(|subject| flags.has(*subject)) {
             inquiry.is_flagged = true;
-            if inquiry.question == Question::Leases {
-                cx.emit(Event::Unused(lease));
+            if let (Question::Leases, Subject::Lease(lease)) = (inquiry.question, subject) {
+                cx.emit(Event::Unused(lease.clone()));
             }
         }
     }

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::types::{Entry, Epoch, Generation, Lease, Seats, SwapId};
+use crate::types::{Entry, Epoch, Generation, Seats};
+use crate::wire::Asked;
 
 /// A client's write that has left this seat, and whose outcome is not known.
 #[derive(Clone, Debug, Hash)]
@@ -41,11 +42,11 @@ pub(in super::super) struct Inquiry {
 }
 
 impl Sent {
-    /// The leases that its queries name.
-    pub(in super::super) fn asked(&self) -> Vec<Lease> {
+    /// What its queries ask about.
+    pub(in super::super) fn asked(&self) -> Asked {
         match self.entry.revision() {
-            0 => self.entry.leases.clone(),
-            _ => vec![SwapId::from(self.entry.writer()).lease()],
+            0 => Asked::leases(&self.entry.leases),
+            _ => Asked::receipt(self.entry.writer().into()),
         }
     }
 }

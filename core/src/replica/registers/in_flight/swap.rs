@@ -1,7 +1,7 @@
 //! A pending swap, and what is known of its fate (`docs/internals/protocol.md#swaps`).
 
 use crate::rules::Rules;
-use crate::types::{Effect, Entry, Error, Generation, KeyVersion, Lease, RequestId, Stamp, SwapId, Value};
+use crate::types::{Effect, Entry, Error, Generation, KeyVersion, RequestId, Stamp, SwapId, Value};
 use crate::wire::{Outcome, SwapKind};
 
 /// A request to replace one version of a key.
@@ -77,8 +77,8 @@ impl Swap {
     }
 
     /// The receipt to ask a quorum for, while the fate is unknown.
-    pub(in super::super) fn missing_receipt(&self) -> Option<Lease> {
-        (self.fate == Fate::Unknown).then(|| SwapId::from(self.request).lease())
+    pub(in super::super) fn missing_receipt(&self) -> Option<SwapId> {
+        (self.fate == Fate::Unknown).then(|| self.request.into())
     }
 
     /// The entry to propose after `base`, if that is the expected version.

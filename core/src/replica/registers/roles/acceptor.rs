@@ -9,8 +9,8 @@ use crate::replica::registers::in_flight::undecided::UndecidedVotes;
 use crate::replica::registers::stored::fences::Fences;
 use crate::replica::registers::stored::table::Table;
 use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
-use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, Round, SwapId, Value};
-use crate::wire::{Horizons, Message, Undecided};
+use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, Round, Value};
+use crate::wire::{Asked, Flags, Horizons, Message, Subject, Undecided};
 
 /// What Prepare, Accept and Read have in common.
 pub(crate) struct Query {
@@ -44,8 +44,8 @@ pub(crate) struct AcceptorHandler<'a> {
 }
 
 impl AcceptorHandler<'_> {
-    /// Phase 1b. `asked` are the leases whose state the proposer wants to know.
-    pub(crate) fn handle_prepare(&mut self, query: Query, ballot: Ballot, asked: &[Lease]) {
+    /// Phase 1b.
+    pub(crate) fn handle_prepare(&mut self, query: Query, ballot: Ballot, asked: &Asked) {
         let (rules, generation) = (self.cx.rules, query.register.generation);
         match self.table.vote(rules, query.slot, |acceptor| acceptor.prepare(rules, generation, ballot)) {
             Some(Answer::Promise(state)) => {
@@ -118,7 +118,7 @@ impl AcceptorHandler<'_> {
         }
     }
 
-    pub(crate) fn handle_read(&mut self, query: Query, asked: &[Lease]) {
+    pub(crate) fn handle_read(&mut self, query: Query, asked: &Asked) {
         let (rules, generation) = (self.cx.rules, query.register.generation);
         match self.table.vote(rules, query.slot, |acceptor| acceptor.read(rules, generation)) {
             Some(Ok(mut state)) => {
@@ -201,20 +201,29 @@ impl AcceptorHandler<'_> {
         self.table.records.close(slot);
     }
 
-    /// The flagged leases among those that were asked for and those of the accepted entry. If a receipt was asked
-    /// for, the key's horizons follow.
-    fn flagged(&self, register: &Register, asked: &[Lease], state: &AcceptorState) -> Vec<Lease> {
+    /// The reply to what was asked, and about the leases of the accepted entry. A missing receipt shows something only
+    /// beside the key's horizons.
+    fn flagged(&self, register: &Register, asked: &Asked, state: &AcceptorState) -> Vec<Lease> {
+        let (records, mut flags, mut needs_horizons) = (&self.table.records, Flags::default(), false);
         let own = state.entry().map_or(&[][..], |entry| &entry.leases);
-        let unasked = own.iter().filter(|lease| !asked.contains(lease));
-        let mut flagged = self.table.records.flagged(self.cx.rules, asked.iter().chain(unasked));
-        flagged.dedup();
-        if asked.iter().any(|lease| SwapId::of_lease(lease).is_some())
-            && let Some(merged) = self.table.records.horizon(register)
-        {
-            let own = self.table.records.own_horizon(&register.id).unwrap_or(merged);
-            Horizons { own, merged }.append_to(&mut flagged);
+        let unasked = own.iter().filter(|lease| !asked.has_lease(lease)).map(Subject::Lease);
+        for subject in asked.subjects().chain(unasked) {
+            let is_flagged = match subject {
+                Subject::Lease(lease) => records.flags(self.cx.rules, lease),
+                Subject::Receipt(swap) => {
+                    needs_horizons = true;
+                    records.has_receipt(swap)
+                }
+            };
+            if is_flagged {
+                flags.add(subject);
+            }
         }
-        flagged
+        let merged = if needs_horizons { records.horizon(register) } else { None };
+        flags.into_wire(
+            merged
+                .map(|merged| Horizons { own: records.own_horizon(&register.id).unwrap_or(merged), merged }),
+        )
     }
 
     /// Whether the acceptor holds a vote for this ballot, and has promised no other.

@@ -149,7 +149,7 @@ impl Inquirer<'_> {
         if !self.electorate.may_vote() {
             return;
         }
-        let (cx, asked, term) = (&mut *self.cx, sent.asked(), self.term);
+        let (cx, asked, term) = (&mut *self.cx, sent.asked().to_wire(), self.term);
         let asked_in = (self.electorate.epoch(), generation);
         let repeat_at = cx.after(timeouts::inquiry(cx));
         sent.inquiry.take_if(|inquiry| (inquiry.question, inquiry.term) != (question, term));

@@ -22,7 +22,7 @@ use crate::replica::registers::stored::table::{KeyRecord, Records};
 use crate::replica::runtime::{Context, Event, Origin, Slot, leases_per_query};
 use crate::transport::LinkId;
 use crate::types::{Ballot, Bootstrap, Effect, Entry, Error, Lease, Register, Round};
-use crate::wire::{Message, Outcome};
+use crate::wire::{Asked, Message, Outcome};
 
 /// See the [module](self).
 pub(crate) struct ProposerHandler<'a> {
@@ -277,17 +277,20 @@ impl ProposerHandler<'_> {
         }
     }
 
-    /// The leases that the attempt's new query asks about.
-    fn leases_to_ask(&mut self, slot: Slot, entry: Option<&Entry>) -> Vec<Lease> {
+    /// What the attempt's new query asks about.
+    fn subjects_to_ask(&mut self, slot: Slot, entry: Option<&Entry>) -> Asked {
         let limit = leases_per_query(&self.cx.settings);
-        self.attempts.running_mut(slot).map(|attempt| attempt.leases_to_ask(entry, limit)).unwrap_or_default()
+        self.attempts
+            .running_mut(slot)
+            .map(|attempt| attempt.subjects_to_ask(entry, limit))
+            .unwrap_or_default()
     }
 
     fn read(&mut self, slot: Slot, register: Register, known: Option<Entry>) {
         self.cx.counters.quorum_reads += 1;
         let (query, epoch) = (self.attempts.next_query(self.cx, slot), self.electorate.epoch());
-        let asked = self.leases_to_ask(slot, known.as_ref());
-        broadcast(self.cx, self.electorate, Message::Read { query, epoch, register, asked: asked.clone() });
+        let asked = self.subjects_to_ask(slot, known.as_ref());
+        broadcast(self.cx, self.electorate, Message::Read { query, epoch, register, asked: asked.to_wire() });
         let reader = Reader::new(self.electorate.quorum(), epoch, known);
         self.attempts.start_waiting_for_quorum(self.cx, slot, Stage::Reading { reader, asked });
     }
@@ -323,11 +326,11 @@ impl ProposerHandler<'_> {
         };
         let ballot = Ballot { epoch: self.electorate.epoch(), round, seat, opening: self.cx.me.opening };
         let query = self.attempts.next_query(self.cx, slot);
-        let asked = self.leases_to_ask(slot, own.as_ref());
+        let asked = self.subjects_to_ask(slot, own.as_ref());
         let base = self.records.learned(slot, register.generation).cloned();
         let prepare = match base.clone() {
             Some(base) => Message::PrepareRevision { query, register, ballot, base },
-            None => Message::Prepare { query, register, ballot, asked: asked.clone() },
+            None => Message::Prepare { query, register, ballot, asked: asked.to_wire() },
         };
         broadcast(self.cx, self.electorate, prepare);
         let proposer = Proposer::new(ballot, self.electorate.quorum(), own);
@@ -351,7 +354,7 @@ impl ProposerHandler<'_> {
         self.attempts.start_waiting_for_quorum(
             self.cx,
             slot,
-            Stage::Proposing { proposer, asked: Vec::new(), base: None },
+            Stage::Proposing { proposer, asked: Asked::default(), base: None },
         );
         broadcast(self.cx, self.electorate, Message::Accept { query, register, ballot, entry });
         if let Some((attempt, id)) = self.attempts.running(slot).zip(self.records.id(slot)) {

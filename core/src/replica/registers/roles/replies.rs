@@ -21,8 +21,8 @@ use crate::replica::registers::in_flight::undecided::weight;
 use crate::replica::registers::stored::fences::Fences;
 use crate::replica::registers::stored::table::Table;
 use crate::replica::runtime::{Context, Slot};
-use crate::types::{Ballot, Entry, Generation, KeyVersion, Lease, Register, Seat, Seats};
-use crate::wire::Message;
+use crate::types::{Ballot, Entry, Generation, KeyVersion, Register, Seat, Seats};
+use crate::wire::{Flags, Message};
 
 /// What all replies have in common.
 #[derive(Clone, Copy)]
@@ -54,16 +54,16 @@ pub(crate) struct ReplyHandler<'a> {
 
 impl ReplyHandler<'_> {
     /// Counts a promise. A quorum of them starts phase 2a.
-    pub(crate) fn handle_promise(&mut self, reply: Reply, state: AcceptorState, ended: Vec<Lease>) {
+    pub(crate) fn handle_promise(&mut self, reply: Reply, state: AcceptorState, flags: Flags) {
         let (rules, slot, term) = (self.cx.rules, reply.slot, self.attempts.term());
         self.attempts.wake(slot);
         let Some(attempt) = reply.attempt(self.attempts, rules.match_queries()) else { return };
         let Some(record) = self.table.records.opened(slot) else { return };
         let (generation, number) = (attempt.generation, attempt.query);
-        attempt.record_receipts(&ended);
-        attempt.admit_flagged(&ended);
+        attempt.record_receipts(&flags);
+        attempt.admit_flagged(&flags);
         let Stage::Proposing { proposer, base, .. } = &mut attempt.stage else { return };
-        let (ballot, base) = (proposer.ballot(), base.clone());
+        let (ballot, base, ended) = (proposer.ballot(), base.clone(), flags.into_leases());
         if base.is_some() && !ended.is_empty() && proposer.proposed().is_none() {
             return self.attempts.end_leases(self.cx, &mut self.table.records, slot, &ended);
         }
@@ -151,7 +151,7 @@ impl ReplyHandler<'_> {
         }
     }
 
-    pub(crate) fn handle_read_reply(&mut self, reply: Reply, state: AcceptorState, ended: Vec<Lease>) {
+    pub(crate) fn handle_read_reply(&mut self, reply: Reply, state: AcceptorState, flags: Flags) {
         let (rules, slot) = (self.cx.rules, reply.slot);
         self.attempts.wake(slot);
         let acceptors = self.acceptors(slot);
@@ -162,13 +162,13 @@ impl ReplyHandler<'_> {
             return attempt
                 .pending
                 .iter_mut()
-                .for_each(|pending| pending.count_reply(self.cx, query, reply.from, &ended));
+                .for_each(|pending| pending.count_reply(self.cx, query, reply.from, &flags));
         }
         let Some(attempt) = reply.attempt(self.attempts, rules.match_queries()) else { return };
-        attempt.record_receipts(&ended);
-        attempt.admit_flagged(&ended);
+        attempt.record_receipts(&flags);
+        attempt.admit_flagged(&flags);
         let Stage::Reading { reader, .. } = &mut attempt.stage else { return };
-        let verdict = reader.answer(rules, reply.from, state, ended);
+        let verdict = reader.answer(rules, reply.from, state, flags.into_leases());
         // Stores drop the rows of some system keys, and with them the generation.
         if !matches!(verdict, Verdict::Wait) && self.table.records.id(slot).is_some_and(|id| !id.is_system())
         {

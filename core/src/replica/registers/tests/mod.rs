@@ -5,8 +5,7 @@ use std::time::Duration;
 use super::{Goal, Query, Registers, Reply};
 use crate::paxos::{AcceptorState, QueryId};
 use crate::replica::peers::Electorate;
-use crate::replica::runtime::Sender;
-use crate::replica::runtime::{Context, Event, Origin};
+use crate::replica::runtime::{Context, Event, Origin, Sender};
 #[cfg(feature = "broken-rules")]
 use crate::rules::Rule;
 use crate::rules::Rules;
@@ -15,7 +14,7 @@ use crate::types::{
     Ballot, Bootstrap, Bucket, CallId, Entry, Epoch, Generation, Key, KeyId, Lease, NextRoster, Opening,
     Register, RequestId, Round, Seat, Value, home_of,
 };
-use crate::wire::{Message, Outcome, Turn};
+use crate::wire::{Asked, Flags, Message, Outcome, Turn};
 
 mod ends;
 mod large;
@@ -83,7 +82,9 @@ impl Bench {
             }
             Message::Read { query, register, asked, .. } => {
                 let slot = registers.table.records.open(&register.id);
-                registers.acceptor(cx).handle_read(Query { from, id: query, register, slot }, &asked);
+                registers
+                    .acceptor(cx)
+                    .handle_read(Query { from, id: query, register, slot }, &Asked::from_wire(asked));
                 registers.table.records.close(slot);
             }
             Message::Prepare { query, register, ballot, asked } => {
@@ -91,7 +92,7 @@ impl Bench {
                 registers.acceptor(cx).handle_prepare(
                     Query { from, id: query, register, slot },
                     ballot,
-                    &asked,
+                    &Asked::from_wire(asked),
                 );
                 registers.table.records.close(slot);
             }
@@ -100,7 +101,7 @@ impl Bench {
                 registers.replies(cx, electorate).handle_promise(
                     Reply { from: from.seat, query, slot },
                     state,
-                    ended,
+                    Flags::from_wire(ended),
                 );
             }
             Message::Accepted { query, flagged } => {
@@ -114,7 +115,7 @@ impl Bench {
                 registers.replies(cx, electorate).handle_read_reply(
                     Reply { from: from.seat, query, slot },
                     state,
-                    ended,
+                    Flags::from_wire(ended),
                 );
             }
             Message::Rejected { query, promised } => {

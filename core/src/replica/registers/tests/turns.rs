@@ -135,7 +135,7 @@ fn cancelled_waiters_leave_no_state() {
     }
     let slot = bench.registers.records().find(&id).unwrap();
     assert_eq!(
-        bench.registers.attempts.get(slot).unwrap().ends.len(),
+        bench.registers.attempts.get(slot).unwrap().indexed.ends.len(),
         3,
         "those of the holder and of two that wait"
     );

@@ -20,7 +20,7 @@ impl Records {
         Receipt::writer_of(value).or_else(|| SwapId::of_row(row, value))
     }
 
-    pub(super) fn has_receipt(&self, swap: SwapId) -> bool {
+    pub(crate) fn has_receipt(&self, swap: SwapId) -> bool {
         self.last_winner(&swap.row()) == Some(swap) || self.last_winner(&swap.plain_row()) == Some(swap)
     }
 

@@ -17,7 +17,7 @@ use crate::rules::Rules;
 use crate::sorted::{Gather, sort_by};
 use crate::types::{
     Bootstrap, Bucket, ENDS, Entry, Generation, Key, KeyId, Lease, Register, SESSIONS, SavedKey, Seat,
-    SwapId, home_of,
+    home_of,
 };
 use crate::wire::Version;
 
@@ -447,21 +447,15 @@ impl Records {
         entry.leases.iter().any(|lease| self.has_ended(lease))
     }
 
-    /// The leases that the acceptor flags in a reply: those whose end it has learned or only accepted, and those that
-    /// stand for a receipt that it has.
-    pub(crate) fn flagged<'a>(
-        &self,
-        rules: Rules,
-        leases: impl IntoIterator<Item = &'a Lease>,
-    ) -> Vec<Lease> {
-        let is_accepted = |lease: &Lease| {
-            self.by_parts(ENDS, &encode(lease)).is_some_and(|record| record.held.is_unlearned())
-        };
-        let is_receipt = |lease| SwapId::of_lease(lease).is_some_and(|swap| self.has_receipt(swap));
-        let is_flagged = |lease: &&'a Lease| {
-            self.has_ended(lease) || is_receipt(*lease) || rules.flag_when_accepted() && is_accepted(lease)
-        };
-        leases.into_iter().filter(is_flagged).cloned().gather()
+    /// Whether the acceptor flags a lease in its replies: it has learned or only accepted the lease's end.
+    pub(crate) fn flags(&self, rules: Rules, lease: &Lease) -> bool {
+        let is_accepted =
+            || self.by_parts(ENDS, &encode(lease)).is_some_and(|record| record.held.is_unlearned());
+        self.has_ended(lease) || rules.flag_when_accepted() && is_accepted()
+    }
+
+    pub(crate) fn flagged(&self, rules: Rules, leases: &[Lease]) -> Vec<Lease> {
+        leases.iter().filter(|lease| self.flags(rules, lease)).cloned().gather()
     }
 
     /// The lease whose end a register decides, if it is an end register.
