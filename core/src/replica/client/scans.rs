@@ -8,11 +8,11 @@
 use std::time::Duration;
 
 use crate::paxos::QueryId;
-use crate::replica::peers::Electorate;
+use crate::replica::peers::{Counted, Electorate, Poll};
 use crate::replica::registers::{Cut, Table};
 use crate::replica::runtime::{Context, Event, Origin};
 use crate::sorted::{Gather, Map, Set};
-use crate::types::{Epoch, KeyId, Lease, Seat, Seats, SessionId};
+use crate::types::{Epoch, KeyId, Lease, Seat, SessionId};
 use crate::wire::{Message, Outcome};
 
 /// The number of keys in a full reply.
@@ -32,9 +32,7 @@ struct Scan {
     after: Option<KeyId>,
     started: Duration,
     resend_at: Duration,
-    /// The seats that have replied in `epoch`. Seats of different rosters do not form a quorum.
-    replied: Seats,
-    epoch: Epoch,
+    poll: Poll<()>,
     keys: Set<KeyId>,
 }
 
@@ -48,11 +46,11 @@ impl Scans {
         session: SessionId,
         after: Option<KeyId>,
     ) -> u64 {
-        let (number, epoch, (replied, keys)) =
-            (cx.next_query().number, electorate.epoch(), Default::default());
+        let poll = Poll::start(cx, electorate.epoch());
+        let number = poll.id().number;
         let mut scan =
-            Scan { origin, session, after, started: cx.now, resend_at: cx.now, replied, epoch, keys };
-        scan.send_if_due(cx, electorate, number);
+            Scan { origin, session, after, started: cx.now, resend_at: cx.now, poll, keys: Set::new() };
+        scan.send_if_due(cx, electorate);
         self.0.insert(number, scan);
         number
     }
@@ -63,8 +61,8 @@ impl Scans {
 
     /// Repeats the queries that may have been lost.
     pub(crate) fn tick(&mut self, cx: &mut Context, electorate: &Electorate) {
-        for (number, scan) in &mut self.0 {
-            scan.send_if_due(cx, electorate, *number);
+        for scan in self.0.values_mut() {
+            scan.send_if_due(cx, electorate);
         }
     }
 
@@ -77,15 +75,18 @@ impl Scans {
         epoch: Epoch,
         keys: Vec<KeyId>,
     ) {
-        let Some(scan) = self.0.get_mut(&query.number).filter(|_| query.opening == cx.me.opening) else {
-            return;
+        let Some(scan) = self.0.get_mut(&query.number) else { return };
+        let counted = match cx.rules.scans_of_one_epoch() {
+            // The poll follows a new epoch only at the next tick.
+            true if epoch != electorate.epoch() => Counted::Ignored,
+            true => scan.poll.record_of(epoch, from, query, ()),
+            false => scan.poll.record(from, query, ()),
         };
-        let is_of_other_epoch = epoch != scan.epoch || epoch != electorate.epoch();
-        if is_of_other_epoch && cx.rules.scans_of_one_epoch() || !scan.replied.insert(from) {
+        if counted != Counted::First {
             return;
         }
         scan.keys.extend(keys);
-        if scan.replied.count() >= electorate.quorum() || !cx.rules.scans_ask_a_quorum() {
+        if scan.poll.count() >= electorate.quorum() || !cx.rules.scans_ask_a_quorum() {
             // A full reply says nothing about the keys after its last.
             let keys = scan.keys.iter().take(PAGE).cloned().gather();
             cx.emit(Event::Answer(scan.origin, Outcome::Attached { more: keys.len() == PAGE, keys }));
@@ -94,25 +95,18 @@ impl Scans {
 }
 
 impl Scan {
-    fn send_if_due(&mut self, cx: &mut Context, electorate: &Electorate, number: u64) {
-        if self.epoch != electorate.epoch() {
-            (self.epoch, self.replied, self.resend_at) = (electorate.epoch(), Seats::default(), cx.now);
+    fn send_if_due(&mut self, cx: &mut Context, electorate: &Electorate) {
+        if self.poll.epoch() != electorate.epoch() {
+            self.poll.restart(electorate.epoch());
+            self.resend_at = cx.now;
         }
         if cx.now < self.resend_at || !electorate.may_vote() || !electorate.has_quorum() {
             return;
         }
         let age = cx.now.saturating_sub(self.started);
         self.resend_at = cx.after(age.min(MAX_RESEND_INTERVAL).max(cx.settings.retry_after));
-        let links = electorate
-            .voters()
-            .iter()
-            .filter(|(seat, _)| !self.replied.contains(*seat))
-            .map(|(_, link)| *link)
-            .gather();
-        let query = QueryId { opening: cx.me.opening, number };
-        let message = Message::Scan { query, session: self.session, after: self.after.clone() };
-        cx.outbox.send(&links, &message);
-        cx.emit(Event::ToSelf(message));
+        let query = Message::Scan { query: self.poll.id(), session: self.session, after: self.after.clone() };
+        self.poll.ask(cx, electorate, query);
     }
 }
 

@@ -140,7 +140,7 @@ impl Replica {
         if cx.rules.queries_end_with_epoch() {
             self.registers.start_epoch();
             self.detector.start_epoch();
-            self.round_zero.start_epoch(cx);
+            self.round_zero.start_epoch();
         }
         if !self.membership.keeps_its_quorums() {
             self.registers.attempts.end_term(&self.registers.table.records);

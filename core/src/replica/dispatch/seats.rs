@@ -366,7 +366,7 @@ impl Replica {
 
     fn handle_fenced(&mut self, from: Sender, query: QueryId, learned: u64) {
         if let Some(progress) = self.catch_up_with(from, learned) {
-            self.round_zero.record(&self.cx, from.seat, query, progress);
+            self.round_zero.record(from.seat, query, progress);
         }
     }
 }

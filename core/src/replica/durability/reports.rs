@@ -12,7 +12,7 @@
 use std::time::Duration;
 
 use crate::paxos::QueryId;
-use crate::replica::peers::Electorate;
+use crate::replica::peers::{Counted, Electorate, Poll};
 use crate::replica::registers::{Records, Registers};
 use crate::replica::runtime::{Context, Page};
 use crate::sorted::{Gather, Map};
@@ -34,17 +34,15 @@ pub(crate) struct Reports(Vec<Query>);
 
 #[derive(Clone)]
 struct Query {
-    id: QueryId,
-    epoch: Epoch,
+    poll: Poll<()>,
     since: Duration,
-    replied: Seats,
     /// What each seat has reported about the keys that may not be up to date yet.
     awaited: Map<KeyId, Vec<(Seat, Reported)>>,
 }
 
 impl Query {
     fn is_complete(&mut self, records: &Records, quorum: usize) -> bool {
-        let Some(dispensable) = self.replied.count().checked_sub(quorum) else { return false };
+        let Some(dispensable) = self.poll.count().checked_sub(quorum) else { return false };
         while let Some((id, items)) = self.awaited.first_key_value() {
             let mut ahead = Seats::default();
             for (seat, _) in items.iter().filter(|(_, item)| !has_learned(records, item)) {
@@ -62,17 +60,19 @@ impl Query {
 impl Reports {
     /// Starts a query, unless one with at least the number `wanted` is in progress, or too many are.
     pub(super) fn start(&mut self, cx: &mut Context, epoch: Epoch, wanted: u64) -> Option<QueryId> {
-        if self.0.len() == MAX_QUERIES || self.0.last().is_some_and(|query| query.id.number >= wanted) {
+        if self.0.len() == MAX_QUERIES || self.0.last().is_some_and(|query| query.poll.id().number >= wanted)
+        {
             return None;
         }
-        let id = cx.next_query();
-        self.0.push(Query { id, epoch, since: cx.now, replied: Seats::default(), awaited: Map::new() });
+        let poll = Poll::start(cx, epoch);
+        let id = poll.id();
+        self.0.push(Query { poll, since: cx.now, awaited: Map::new() });
         Some(id)
     }
 
     pub(crate) fn record(&mut self, from: Seat, id: QueryId, epoch: Epoch, items: Vec<Reported>) {
-        if let Some(query) = self.0.iter_mut().find(|query| (query.id, query.epoch) == (id, epoch))
-            && query.replied.insert(from)
+        if let Some(query) = self.0.iter_mut().find(|query| query.poll.id() == id)
+            && query.poll.record_of(epoch, from, id, ()) == Counted::First
         {
             for item in items {
                 query.awaited.entry(item.register.id.clone()).or_default().push((from, item));
@@ -84,7 +84,7 @@ impl Reports {
     pub(crate) fn review(&mut self, cx: &Context, quorum: usize, records: &Records) -> Vec<KeyId> {
         let limit = cx.paced(cx.settings.finish_after.saturating_mul(3), OVERDUE_PACES);
         let is_overdue = |query: &Query| cx.now.saturating_sub(query.since) > limit;
-        self.0.retain(|query| !is_overdue(query) || query.replied.count() >= quorum);
+        self.0.retain(|query| !is_overdue(query) || query.poll.count() >= quorum);
         let awaited = self.0.iter().filter(|query| is_overdue(query)).flat_map(|query| query.awaited.iter());
         let unlearned =
             awaited.filter(|(_, items)| items.iter().any(|(_, item)| !has_learned(records, item)));
@@ -98,11 +98,10 @@ impl Reports {
         records: &Records,
         finished: u64,
     ) -> Option<u64> {
-        self.0.retain(|query| query.id.number > finished && query.epoch == electorate.epoch());
-        self.0
-            .iter_mut()
-            .rev()
-            .find_map(|query| query.is_complete(records, electorate.quorum()).then_some(query.id.number))
+        self.0.retain(|query| query.poll.id().number > finished && query.poll.epoch() == electorate.epoch());
+        self.0.iter_mut().rev().find_map(|query| {
+            query.is_complete(records, electorate.quorum()).then_some(query.poll.id().number)
+        })
     }
 }
 

@@ -12,19 +12,18 @@
 use super::catch_up::{CatchUp, Progress};
 use super::reports::Reports;
 use crate::paxos::QueryId;
-use crate::replica::peers::Electorate;
+use crate::replica::peers::{Electorate, Poll};
 use crate::replica::registers::{Goal, Records, Registers};
-use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
-use crate::sorted::{Gather, Map};
+use crate::replica::runtime::{Context, Origin, Sender, Slot};
+use crate::sorted::Gather;
 use crate::types::{Epoch, KeyVersion, Seat};
 use crate::wire::Message;
 
 /// This seat's own sync, and its share in those of others. Syncs are ordered by the numbers of their queries.
 #[derive(Clone, Default)]
 pub(crate) struct Syncs {
-    /// The sync in progress, and its epoch.
-    running: Option<(QueryId, Epoch)>,
-    replies: Map<Seat, Progress>,
+    /// The sync in progress.
+    running: Option<Poll<Progress>>,
     /// The lowest number that a sync must have to serve all requests so far.
     wanted: u64,
     /// The last sync that is over.
@@ -70,7 +69,7 @@ impl Syncs {
 
     /// How far this seat has to catch up with another, once that has replied.
     pub(crate) fn reply_of(&self, seat: Seat) -> Option<&Progress> {
-        self.replies.get(&seat)
+        self.running.as_ref()?.reply_of(seat)
     }
 
     /// Returns whether a sync has just ended.
@@ -84,19 +83,19 @@ impl Syncs {
         let before = self.finished;
         if let Some(number) = self.reports.latest_learned(electorate, records, before) {
             self.finished = number;
-            self.running.take_if(|(query, _)| query.number < number || self.wanted <= number);
+            self.running.take_if(|poll| poll.id().number < number || self.wanted <= number);
         }
         while self.is_wanted() && electorate.may_vote() && electorate.has_quorum() {
-            let Some((query, _)) = self.running.filter(|(_, epoch)| *epoch == electorate.epoch()) else {
-                (self.running, self.replies) = (Some((cx.next_query(), electorate.epoch())), Map::new());
+            let Some(poll) = self.running.as_ref().filter(|poll| poll.epoch() == electorate.epoch()) else {
+                self.running = Some(Poll::start(cx, electorate.epoch()));
                 self.send(cx, electorate);
                 continue;
             };
-            let known = self.replies.values().filter(|progress| catch_up.knows(cx, **progress));
+            let known = poll.replies().iter().filter(|(_, progress)| catch_up.knows(cx, *progress));
             if known.count() < electorate.quorum() && cx.rules.sync_before_listing() {
                 break;
             }
-            (self.running, self.finished) = (None, query.number);
+            (self.finished, self.running) = (poll.id().number, None);
         }
         if !self.is_wanted() {
             // A query that stayed would become overdue, and its keys would be read again and again.
@@ -114,18 +113,14 @@ impl Syncs {
     }
 
     fn send(&self, cx: &mut Context, electorate: &Electorate) {
-        let Some((query, _)) = self.running else { return };
-        for seat in electorate.seats().filter(|seat| !self.replies.contains_key(seat)) {
-            match electorate.own() == Some(seat) {
-                true => cx.emit(Event::ToSelf(Message::Sync { query })),
-                false => cx.outbox.send(electorate.voter(seat).as_slice(), &Message::Sync { query }),
-            }
+        if let Some(poll) = &self.running {
+            poll.ask(cx, electorate, Message::Sync { query: poll.id() });
         }
     }
 
     pub(crate) fn handle_reply(&mut self, from: Seat, query: QueryId, epoch: Epoch, progress: Progress) {
-        if self.running == Some((query, epoch)) {
-            self.replies.insert(from, progress);
+        if let Some(poll) = &mut self.running {
+            poll.record_of(epoch, from, query, progress);
         }
     }
 

@@ -6,10 +6,9 @@ use super::pause::{Step, max_pause};
 use crate::paxos::QueryId;
 use crate::replica::durability::CatchUp;
 use crate::replica::durability::catch_up::Progress;
-use crate::replica::peers::{Electorate, Peers};
+use crate::replica::peers::{Electorate, Peers, Poll};
 use crate::replica::registers::Records;
-use crate::replica::runtime::{Context, Event, Timer};
-use crate::sorted::Map;
+use crate::replica::runtime::{Context, Timer};
 use crate::transport::LinkId;
 use crate::types::{Seat, Seats};
 use crate::wire::Message;
@@ -70,14 +69,12 @@ pub(super) enum Verdict {
 #[derive(Clone, Default)]
 pub(crate) struct Coordinator {
     step: Option<Step>,
-    /// `None` until the first step is requested.
-    query: Option<QueryId>,
+    /// The acknowledgements of `step`. `None` until the first step is requested.
+    poll: Option<Poll<Progress>>,
     /// The start of the step, or of the wait before the first.
     since: Duration,
     /// When the seats were last sent anything.
     sent: Duration,
-    /// The seats that have acknowledged `step`.
-    acks: Map<Seat, Progress>,
     /// The seats that counted for [`Verdict::Held`].
     holders: Seats,
     /// Consecutive pauses that timed out while seats were holding. Each gives the next more time.
@@ -93,7 +90,7 @@ impl Coordinator {
     }
 
     pub(super) fn stop(&mut self) {
-        (self.step, self.query) = (None, None);
+        (self.step, self.poll) = (None, None);
     }
 
     pub(crate) fn is_started(&self) -> bool {
@@ -101,41 +98,45 @@ impl Coordinator {
     }
 
     pub(super) fn is_pausing(&self) -> bool {
-        self.query.is_some()
+        self.poll.is_some()
     }
 
     /// Requests a step from all voting seats, including this one.
     pub(super) fn request(&mut self, cx: &mut Context, electorate: &Electorate, step: Step) {
-        let query = self.enter(cx, step);
+        let query = self.enter(cx, electorate, step);
         self.send(cx, electorate, Message::Pause { query, step: step as u32 });
     }
 
     /// Requests [`Step::Freeze`]. Each seat first catches up with this one, up to change number `learned`.
     pub(super) fn request_freeze(&mut self, cx: &mut Context, electorate: &Electorate, learned: u64) {
-        let query = self.enter(cx, Step::Freeze);
+        let query = self.enter(cx, electorate, Step::Freeze);
         self.send(cx, electorate, Message::Bind { query, learned });
     }
 
-    fn enter(&mut self, cx: &mut Context, step: Step) -> QueryId {
-        (self.step, self.since, self.acks) = (Some(step), cx.now, Map::new());
-        *self.query.get_or_insert_with(|| cx.next_query())
+    /// All steps of a pause have one query.
+    fn enter(&mut self, cx: &mut Context, electorate: &Electorate, step: Step) -> QueryId {
+        (self.step, self.since) = (Some(step), cx.now);
+        let poll = self.poll.get_or_insert_with(|| Poll::start(cx, electorate.epoch()));
+        poll.restart(electorate.epoch());
+        poll.id()
     }
 
     fn send(&mut self, cx: &mut Context, electorate: &Electorate, message: Message) {
         self.sent = cx.now;
-        cx.outbox.send(electorate.voter_links(), &message);
-        cx.emit(Event::ToSelf(message));
+        if let Some(poll) = &self.poll {
+            poll.ask_all(cx, electorate, message);
+        }
     }
 
     pub(crate) fn record(&mut self, ack: Ack) {
-        if (Some(ack.query), Some(ack.step)) == (self.query, self.step) {
-            self.acks.insert(ack.seat, ack.progress);
+        if let Some(poll) = self.poll.as_mut().filter(|_| self.step == Some(ack.step)) {
+            poll.record(ack.seat, ack.query, ack.progress);
         }
     }
 
     /// How far this seat has to catch up with another.
     pub(crate) fn target(&self, seat: Seat) -> Option<Progress> {
-        self.acks.get(&seat).copied().filter(|_| self.step == Some(Step::Hold))
+        self.poll.as_ref()?.reply_of(seat).copied().filter(|_| self.step == Some(Step::Hold))
     }
 
     /// Takes the next step once `needed` seats have acknowledged this one.
@@ -149,7 +150,7 @@ impl Coordinator {
         let Some(step) = self.step else { return Verdict::Pending };
         let (electorate, elapsed) = (view.peers.electorate(), cx.now.saturating_sub(self.since));
         let (links, is_able) = (electorate.voter_links(), electorate.may_vote() && electorate.has_quorum());
-        let Some(query) = self.query else {
+        let Some(poll) = &self.poll else {
             // Catching up takes time in proportion to the store, so most of it must precede the pause.
             let limit = CATCH_UP_PER_KEY * u32::try_from(records.len()).unwrap_or(u32::MAX);
             let is_late = elapsed >= limit.saturating_add(max_pause(cx));
@@ -161,14 +162,14 @@ impl Coordinator {
             }
             return Verdict::Pending;
         };
-        let is_draining = matches!(step, Step::Drain | Step::DrainToFreeze);
-        let counts = |(seat, progress): &(&Seat, &Progress)| match step {
-            Step::Hold => view.catch_up.knows(cx, **progress),
+        let (query, is_draining) = (poll.id(), matches!(step, Step::Drain | Step::DrainToFreeze));
+        let counts = |(seat, progress): &&(Seat, Progress)| match step {
+            Step::Hold => view.catch_up.knows(cx, *progress),
             // The others will depend on this seat's disk.
-            Step::DrainToFreeze => electorate.own().is_some_and(|own| self.acks.contains_key(&own)),
-            _ => is_draining || self.holders.contains(**seat),
+            Step::DrainToFreeze => electorate.own().is_some_and(|own| poll.reply_of(own).is_some()),
+            _ => is_draining || self.holders.contains(*seat),
         };
-        let seats: Seats = self.acks.iter().filter(counts).map(|(seat, _)| *seat).collect();
+        let seats: Seats = poll.replies().iter().filter(counts).map(|(seat, _)| *seat).collect();
         let scale = self.timeouts + 1;
         if seats.count() < needed {
             let catches_up = matches!(step, Step::Hold | Step::Freeze);

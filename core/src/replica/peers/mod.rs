@@ -10,6 +10,7 @@ mod electorate;
 mod greeting;
 mod membership;
 mod paths;
+mod poll;
 mod silence;
 mod spares;
 mod successors;
@@ -26,6 +27,7 @@ use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Incarnation, KeyId, Seat};
 use crate::wire::{Claim, Conflict, Hello, Message, OLDEST_PROTOCOL, PROTOCOL, Run};
 pub(crate) use membership::{Membership, Overlap};
+pub(crate) use poll::{Counted, Poll};
 
 use addresses::Addresses;
 pub(crate) use addresses::SeatAddresses;

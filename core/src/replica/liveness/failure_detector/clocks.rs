@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::paxos::QueryId;
-use crate::replica::peers::Electorate;
+use crate::replica::peers::{Counted, Electorate, Poll};
 use crate::replica::registers::Registers;
 use crate::replica::runtime::Context;
 use crate::types::Seat;
@@ -12,30 +12,28 @@ use crate::wire::Message;
 /// The other seats' clocks, for as long as a deadline has passed on the local one.
 #[derive(Clone, Default)]
 pub(super) struct Clocks {
-    /// The number of the first query since then. A late reply to any later one still shows what a clock has passed.
-    first: Option<u64>,
+    /// The last time that each linked seat has reported, in Unix milliseconds. A late reply to any query since then
+    /// still shows what a clock has passed.
+    poll: Option<Poll<u64>>,
     /// No query is sent before this time.
     not_before: Duration,
-    /// The last time that each linked seat has reported, in Unix milliseconds.
-    readings: Vec<(Seat, u64)>,
 }
 
 impl Clocks {
     /// Queries the seats' clocks if a deadline has passed on the local clock.
     pub(super) fn check(&mut self, cx: &mut Context, electorate: &Electorate, registers: &mut Registers) {
         if registers.table.leases.next_deadline().is_none_or(|next| next > cx.unix_ms()) {
-            self.first = None;
+            self.poll = None;
             return;
         }
         if cx.now < self.not_before {
             return;
         }
         self.not_before = cx.after(cx.settings.retry_after);
-        let query = cx.next_query();
-        if self.first.is_none() || !cx.rules.late_clock_replies_count() {
-            self.first = Some(query.number);
-            self.readings.clear();
+        if self.poll.is_none() || !cx.rules.late_clock_replies_count() {
+            self.poll = Some(Poll::series(cx, electorate.epoch()));
         }
+        let query = cx.next_query();
         cx.outbox.send(electorate.voter_links(), &Message::ClockQuery { query });
         self.end_deadlines(cx, electorate, registers);
     }
@@ -49,9 +47,7 @@ impl Clocks {
         query: QueryId,
         unix_ms: u64,
     ) {
-        if query.opening == cx.me.opening && self.first.is_some_and(|first| first <= query.number) {
-            self.readings.retain(|(other, _)| *other != seat);
-            self.readings.push((seat, unix_ms));
+        if self.poll.as_mut().is_some_and(|poll| poll.record(seat, query, unix_ms) != Counted::Ignored) {
             self.end_deadlines(cx, electorate, registers);
         }
     }
@@ -59,8 +55,9 @@ impl Clocks {
     /// Proposes the end of every deadline that a quorum's clocks have passed.
     fn end_deadlines(&mut self, cx: &mut Context, electorate: &Electorate, registers: &mut Registers) {
         let needed = if cx.rules.suspicion_of_quorum() { electorate.quorum() } else { 1 };
-        self.readings.retain(|(seat, _)| electorate.voter(*seat).is_some());
-        let times = self.readings.iter().map(|(_, unix_ms)| *unix_ms).chain([cx.unix_ms()]);
+        let Some(poll) = &mut self.poll else { return };
+        poll.forget_unlinked(electorate);
+        let times = poll.replies().iter().map(|(_, unix_ms)| *unix_ms).chain([cx.unix_ms()]);
         let is_past = |time: &u64| times.clone().filter(|other| other >= time).count() >= needed;
         let Some(agreed) = times.clone().filter(is_past).max() else { return };
         registers.end_deadlines(cx, agreed);

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use super::sent::{Question, Sent};
 use super::swap::{Fate, Swap};
+use crate::paxos::QueryId;
+use crate::replica::peers::Counted;
 use crate::replica::policy::queue::Place;
 use crate::replica::registers::stored::table::Records;
 use crate::replica::runtime::{Context, Event, Origin};
@@ -158,7 +160,7 @@ impl Pending {
 
     /// The query of its inquiry, and when that is repeated.
     pub(in super::super) fn inquiry(&self) -> Option<(u64, Duration)> {
-        self.sent.as_ref()?.inquiry.as_ref().map(|inquiry| (inquiry.query, inquiry.repeat_at))
+        self.sent.as_ref()?.inquiry.as_ref().map(|inquiry| (inquiry.poll.id().number, inquiry.repeat_at))
     }
 
     /// Settles the fate of its write, if `chosen` is the entry that it competes with.
@@ -172,11 +174,19 @@ impl Pending {
     }
 
     /// Counts a reply, if it is to this request's inquiry.
-    pub(in super::super) fn count_reply(&mut self, cx: &mut Context, query: u64, from: Seat, flags: &Flags) {
+    pub(in super::super) fn count_reply(
+        &mut self,
+        cx: &mut Context,
+        query: QueryId,
+        from: Seat,
+        flags: &Flags,
+    ) {
         let Some(sent) = &mut self.sent else { return };
         let (asked, written) = (sent.asked(), sent.entry.first_version_in(sent.generation));
-        let Some(inquiry) = sent.inquiry.as_mut().filter(|inquiry| inquiry.query == query) else { return };
-        inquiry.replied.insert(from);
+        let Some(inquiry) = &mut sent.inquiry else { return };
+        if inquiry.poll.record(from, query, ()) == Counted::Ignored {
+            return;
+        }
         // Each seat speaks only for itself here.
         inquiry.is_forgotten |= flags.horizons().is_some_and(|horizons| horizons.own >= Horizon(written));
         for subject in asked.subjects().filter(|subject| flags.has(*subject)) {

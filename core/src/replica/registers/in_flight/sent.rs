@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::types::{Entry, Epoch, Generation, Seats};
+use crate::replica::peers::Poll;
+use crate::types::{Entry, Epoch, Generation};
 use crate::wire::Asked;
 
 /// A client's write that has left this seat, and whose outcome is not known.
@@ -28,13 +29,13 @@ pub(in super::super) enum Question {
 #[derive(Clone, Debug, Hash)]
 pub(in super::super) struct Inquiry {
     pub(in super::super) question: Question,
-    pub(in super::super) query: u64,
+    /// Its replies count across the epochs of one term.
+    pub(in super::super) poll: Poll<()>,
     pub(in super::super) term: u64,
     /// What the last query named. A seat that is past either does not reply.
     pub(in super::super) asked_in: (Epoch, Generation),
     pub(in super::super) repeat_at: Duration,
     pub(in super::super) repeats: u8,
-    pub(in super::super) replied: Seats,
     /// Whether a reply has flagged the receipt, or a lease of the put.
     pub(in super::super) is_flagged: bool,
     /// Whether a reply's horizon covers the swap, so that a missing receipt shows nothing.

@@ -14,8 +14,7 @@
 //!
 //! Otherwise the write fails with `LeaseEnded`.
 
-use crate::paxos::QueryId;
-use crate::replica::peers::Electorate;
+use crate::replica::peers::{Electorate, Poll};
 use crate::replica::policy::timeouts;
 use crate::replica::registers::in_flight::attempt::Attempt;
 use crate::replica::registers::in_flight::pending::Goal;
@@ -23,7 +22,7 @@ use crate::replica::registers::in_flight::sent::{Inquiry, Question, Sent};
 use crate::replica::registers::in_flight::swap::Fate;
 use crate::replica::registers::stored::table::Records;
 use crate::replica::runtime::{Context, Event, Origin};
-use crate::types::{Entry, Generation, KeyId, Lease, Register, Seats, Span, page_of};
+use crate::types::{Entry, Generation, KeyId, Lease, Register, Span, page_of};
 use crate::wire::{Message, Outcome};
 
 /// How often a question for all seats is repeated before a silent one counts as failed.
@@ -108,7 +107,7 @@ impl Inquirer<'_> {
             _ => Question::Leases,
         };
         let inquiry = sent.inquiry.as_ref().filter(|inquiry| inquiry.question == question);
-        let replied = inquiry.map_or(0, |inquiry| inquiry.replied.count());
+        let replied = inquiry.map_or(0, |inquiry| inquiry.poll.count());
         let is_flagged = inquiry.is_some_and(|inquiry| inquiry.is_flagged);
         let has_quorum = replied >= self.electorate.quorum();
         if question == Question::Leases {
@@ -158,12 +157,11 @@ impl Inquirer<'_> {
             Some(inquiry) => inquiry,
             none => none.insert(Inquiry {
                 question,
-                query: cx.next_query().number,
+                poll: Poll::start(cx, self.electorate.epoch()),
                 term,
                 asked_in,
                 repeat_at,
                 repeats: 0,
-                replied: Seats::default(),
                 is_flagged: false,
                 is_forgotten: false,
             }),
@@ -172,10 +170,9 @@ impl Inquirer<'_> {
         if inquiry.repeat_at <= cx.now {
             (inquiry.repeat_at, inquiry.repeats) = (repeat_at, inquiry.repeats.saturating_add(1));
         }
-        let query = QueryId { opening: cx.me.opening, number: inquiry.query };
+        let query = inquiry.poll.id();
         let register = Register { id: self.id.clone(), generation };
         let read = Message::Read { query, epoch: self.electorate.epoch(), register, asked };
-        cx.outbox.send(self.electorate.voter_links(), &read);
-        cx.emit(Event::ToSelf(read));
+        inquiry.poll.ask_all(cx, self.electorate, read);
     }
 }

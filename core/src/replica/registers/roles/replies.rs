@@ -162,7 +162,7 @@ impl ReplyHandler<'_> {
             return attempt
                 .pending
                 .iter_mut()
-                .for_each(|pending| pending.count_reply(self.cx, query, reply.from, &flags));
+                .for_each(|pending| pending.count_reply(self.cx, reply.query, reply.from, &flags));
         }
         let Some(attempt) = reply.attempt(self.attempts, rules.match_queries()) else { return };
         attempt.record_receipts(&flags);
