@@ -228,7 +228,7 @@ impl Attempt {
 
     /// Records that `revision` had not been replaced when the current query was sent.
     pub(in super::super) fn record_fresh(&mut self, revision: u64) {
-        for pending in self.pending.iter_mut().filter(|pending| pending.joined < self.query) {
+        for pending in self.pending.iter_mut().filter(|pending| pending.arrived_before(self.query)) {
             pending.fresh_from = Some(pending.fresh_from.map_or(revision, |earlier| earlier.min(revision)));
         }
     }
@@ -359,8 +359,7 @@ impl Attempt {
         // others.
         let in_force =
             if entry.is_some_and(|entry| !entry.is_permanent()) { self.in_force } else { InForce::Unknown };
-        let was_told =
-            |pending: &Pending| matches!(in_force, InForce::ConfirmedBy(query) if pending.joined < query);
+        let was_told = |pending: &Pending| matches!(in_force, InForce::ConfirmedBy(query) if pending.arrived_before(query));
         for is_waiting in [false, true] {
             for pending in &mut self.pending {
                 let Some(own) = pending.entry().filter(|own| !own.is_permanent()) else { continue };

@@ -8,9 +8,8 @@ use std::time::Duration;
 
 use super::attempt::{Attempt, Stage};
 use super::end_waiters::EndWaiters;
-use super::pending::{Admission, Goal, Pending, Votes, retain};
+use super::pending::{Admission, Goal, Pending, retain};
 use crate::paxos::QueryId;
-use crate::replica::policy::queue::Place;
 use crate::replica::policy::quota::InFlight;
 use crate::replica::registers::expected;
 use crate::replica::registers::stored::table::Records;
@@ -180,17 +179,7 @@ impl Attempts {
         self.woken.push_back(slot);
         let is_checked = origin != Origin::Cluster && records.size.quota < u64::MAX;
         let admission = if is_checked { Admission::Unchecked } else { Admission::Admitted };
-        let pending = Pending {
-            origin,
-            goal,
-            joined: cx.query,
-            fresh_from: None,
-            read_in: None,
-            votes: Votes::Earlier,
-            admission,
-            sent: None,
-            place: Place::default(),
-        };
+        let pending = Pending::new(origin, goal, cx.query, admission);
         if pending.repeats(cx.rules, &attempt.pending) {
             return;
         }

@@ -2,7 +2,8 @@
 //!
 //! | Module | Holds |
 //! |---|---|
-//! | [`answers`] | What each pending request is told |
+//! | [`decision`] | The function from what is known to what a request is told |
+//! | [`answers`] | The points at which that is applied |
 //! | [`pending`] | A request that waits for a key |
 //! | [`attempt`], [`attempts`] | For each key with pending requests: the current query, and its timer |
 //! | [`retries`] | How that attempt's earlier queries have failed |
@@ -14,6 +15,7 @@
 pub(super) mod answers;
 pub(super) mod attempt;
 pub(super) mod attempts;
+pub(super) mod decision;
 pub(super) mod end_waiters;
 pub(super) mod passengers;
 pub(super) mod pending;

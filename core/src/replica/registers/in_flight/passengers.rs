@@ -8,23 +8,19 @@
 //! number of other lost sets that wait there. The next try skips that many more revisions.
 
 use super::attempt::Attempt;
+use super::decision::{Carrier, Evidence, Offer, decide};
 use super::pending::{Goal, Pending, retain};
 use super::swap::Swap;
-use crate::replica::runtime::{Context, Event};
-use crate::types::{Entry, KeyVersion, RequestId, SwapId};
+use crate::replica::runtime::Context;
+use crate::types::{Entry, SwapId};
 use crate::wire::SwapKind;
 
 const MAX_OFFERED: u16 = 16_384;
 
-/// Assigns the waiting sets to the next swap of a set that is about to get `learned` as its hint. Returns that set's ID,
-/// and the number of revisions that they need.
+/// Assigns the waiting sets to the next swap of a set that is about to get `learned` as its hint.
 ///
 /// That swap does not exist yet, so it takes effect after their calls began, even if another seat proposes it.
-pub(in super::super) fn offer(
-    cx: &Context,
-    attempt: &mut Attempt,
-    learned: &Entry,
-) -> Option<(RequestId, u16)> {
+pub(in super::super) fn offer(cx: &Context, attempt: &mut Attempt, learned: &Entry) -> Option<Offer> {
     let generation = attempt.generation;
     let has_lost = |swap: &Swap| swap.expected.generation == generation && swap.takes_hint(cx.rules, learned);
     let mut unheld =
@@ -42,7 +38,7 @@ pub(in super::super) fn offer(
         }
     }
     debug_assert!(offered <= MAX_OFFERED, "the carrier must be able to skip them beside its own");
-    (offered > 0).then_some((carrier, offered))
+    (offered > 0).then_some(Offer { carrier, spare: offered })
 }
 
 /// Answers the passengers of a swap that has just won. `learned` is any revision of the attempt's generation.
@@ -50,21 +46,16 @@ pub(in super::super) fn answer(cx: &mut Context, attempt: &mut Attempt, learned:
     let won = attempt.winner;
     let Some(carrier) = attempt.swaps().find(|swap| Some(swap.request) == won) else { return };
     let SwapKind::Set { offered } = &mut carrier.kind else { return };
-    let (mut expected, mut offered) = (carrier.expected, std::mem::take(offered));
+    let (request, expected, spare) = (carrier.request, carrier.expected, std::mem::take(offered));
+    let (generation, mut carrier) = (attempt.generation, Carrier { request, learned, expected, spare });
     retain(&mut attempt.pending, &mut |pending| {
-        let Some(swap) = pending.swap().filter(|swap| {
-            (swap.carrier == won || pending.place.is_held() && !cx.rules.passengers_precede_the_swap())
-                && swap.expected.generation == expected.generation
-                && swap.skipped < offered
-        }) else {
-            return true;
-        };
-        cx.emit(Event::Answer(pending.origin, Swap { expected, ..swap.clone() }.victory(learned)));
-        offered -= swap.skipped + 1;
-        expected = KeyVersion {
-            revision: expected.revision.saturating_add(u64::from(swap.skipped) + 1),
-            ..expected
-        };
-        false
+        let stays = decide(cx.rules, generation, pending, Evidence::Carrier(carrier))
+            .deliver(cx, generation, pending);
+        if let Some(passenger) = pending.swap().filter(|_| !stays) {
+            let taken = passenger.skipped + 1;
+            carrier.spare -= taken;
+            carrier.expected.revision = carrier.expected.revision.saturating_add(taken.into());
+        }
+        stays
     });
 }

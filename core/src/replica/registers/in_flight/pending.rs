@@ -93,6 +93,26 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
+    /// `joined` is the number of the last query that this seat has sent.
+    pub(super) fn new(origin: Origin, goal: Goal, joined: u64, admission: Admission) -> Self {
+        Self {
+            origin,
+            goal,
+            joined,
+            fresh_from: None,
+            read_in: None,
+            votes: Votes::Earlier,
+            admission,
+            sent: None,
+            place: Place::default(),
+        }
+    }
+
+    /// Whether a query was sent after it arrived, so that the replies describe a moment during the request.
+    pub(in super::super) fn arrived_before(&self, query: u64) -> bool {
+        self.joined < query
+    }
+
     /// The entry that it puts, if any.
     pub(crate) fn entry(&self) -> Option<&Entry> {
         match &self.goal {
@@ -171,6 +191,14 @@ impl Pending {
         } else {
             self.sent.take_if(|sent| sent.generation == generation && sent.entry.request != chosen.request);
         }
+    }
+
+    /// Records that no seat has learned the write that it has sent, and that none can any more.
+    pub(in super::super) fn record_loss(&mut self) {
+        if let Goal::Swap(swap) = &mut self.goal {
+            swap.fate = Fate::Lost;
+        }
+        self.sent = None;
     }
 
     /// Counts a reply, if it is to this request's inquiry.

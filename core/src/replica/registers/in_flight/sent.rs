@@ -17,7 +17,7 @@ pub(in super::super) struct Sent {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(in super::super) enum Question {
+pub(crate) enum Question {
     /// Has any seat learned the swap?
     Receipt,
     /// Has a quorum accepted no end of the put's leases?

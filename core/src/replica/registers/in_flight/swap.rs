@@ -1,8 +1,8 @@
 //! A pending swap, and what is known of its fate (`docs/internals/protocol.md#swaps`).
 
 use crate::rules::Rules;
-use crate::types::{Effect, Entry, Error, Generation, KeyVersion, RequestId, Stamp, SwapId, Value};
-use crate::wire::{Outcome, SwapKind};
+use crate::types::{Entry, Generation, KeyVersion, RequestId, Stamp, SwapId, Value};
+use crate::wire::SwapKind;
 
 /// A request to replace one version of a key.
 #[derive(Clone, Debug, Hash)]
@@ -60,7 +60,7 @@ impl Swap {
     }
 
     /// Its entry, if it replaces `revision`. `entry` is any revision of its generation.
-    fn after(&self, entry: &Entry, revision: u64) -> Entry {
+    pub(super) fn after(&self, entry: &Entry, revision: u64) -> Entry {
         let own = entry.successor(self.request, self.value.clone());
         let revision = revision.saturating_add(1 + u64::from(self.skipped));
         let stamp = own.stamp().map(|stamp| Stamp { revision, ..stamp });
@@ -108,66 +108,6 @@ impl Swap {
         let is_later = version.generation == self.expected.generation && version > self.expected;
         self.fate == Fate::Chosen && self.value.is_some() && is_later
     }
-
-    /// The outcome of a swap that has won. `entry` is any revision of its generation.
-    pub(in super::super) fn victory(&self, entry: &Entry) -> Outcome {
-        Outcome::Value {
-            entry: self.after(entry, self.expected.revision),
-            generation: self.expected.generation,
-            won: true,
-        }
-    }
-
-    /// The outcome once the expected generation is over, unless the key's current state has to be read.
-    ///
-    /// Receipts cannot show that a value was never visible: its entry may have ended before a quorum learned it.
-    pub(in super::super) fn after_end(&self) -> Option<Outcome> {
-        match (self.fate, &self.value) {
-            (Fate::Chosen, None) => Some(Outcome::Ended {}),
-            (Fate::Chosen | Fate::Unknown, Some(_)) => Some(Outcome::Failed { error: Error::LeaseEnded }),
-            _ => None,
-        }
-    }
-
-    /// The outcome, if any yet, given a state that the key had during the request: `entry` in force, or no entry.
-    ///
-    /// A quorum was asked for the receipt, and replied after `entry` was chosen. If that is two revisions on, one of
-    /// them voted for it, and so has the receipt of the revision in between.
-    pub(in super::super) fn outcome(
-        &self,
-        rules: Rules,
-        generation: Generation,
-        entry: Option<&Entry>,
-    ) -> Option<Outcome> {
-        let failed = |error| Some(Outcome::Failed { error });
-        let current = KeyVersion { generation, revision: entry.map_or(0, Entry::revision) };
-        if generation > self.expected.generation {
-            if let Some(outcome) = self.after_end() {
-                return Some(outcome);
-            }
-        } else if let Some(entry) = entry.filter(|_| current >= self.expected) {
-            match self.fate {
-                _ if self.candidate(rules, generation, entry).is_some() => return None,
-                _ if current == self.expected => {}
-                Fate::Chosen => return Some(self.victory(entry)),
-                _ if entry.first_version_in(generation) == self.expected.next()
-                    && entry.writer() == self.request =>
-                {
-                    return Some(self.victory(entry));
-                }
-                Fate::Untried | Fate::Unknown | Fate::Lost => {}
-            }
-        } else if self.fate != Fate::Untried {
-            // The key has yet to reach the expected version, and another copy of this swap could win then.
-            return failed(Error::Timeout { effect: Effect::Unknown });
-        }
-        match entry {
-            _ if self.is_forgotten && self.fate == Fate::Unknown => Some(Outcome::Forgotten {}),
-            None => Some(Outcome::Absent { generation }),
-            Some(entry) if self.value.is_some() && !entry.is_mutable() => failed(Error::WriteOnce),
-            Some(entry) => Some(Outcome::Value { entry: entry.clone(), generation, won: false }),
-        }
-    }
 }
 
 #[cfg(test)]
@@ -185,13 +125,5 @@ mod tests {
         assert!(!chosen.has_won_by(KeyVersion { generation: Generation(1), revision: 1 }));
         assert!(!open.has_won_by(expected.next()));
         assert!(!Swap { value: None, ..chosen }.has_won_by(expected.next()));
-    }
-
-    /// A seat that learns a later revision during the read never settles the fate.
-    #[test]
-    fn an_unmarked_duplicate_that_reads_its_own_revision_has_won() {
-        let own = Entry::of_end().into_mutable().successor(RequestId([1; 16]), Some(Value::yes()));
-        let outcome = Swap::of(Generation(0), &own).outcome(Rules::default(), Generation(0), Some(&own));
-        assert!(matches!(outcome, Some(Outcome::Value { won: true, .. })));
     }
 }

@@ -17,24 +17,17 @@
 use crate::replica::peers::{Electorate, Poll};
 use crate::replica::policy::timeouts;
 use crate::replica::registers::in_flight::attempt::Attempt;
+use crate::replica::registers::in_flight::decision::{Decision, Evidence, Inquired, Replies, decide};
 use crate::replica::registers::in_flight::pending::Goal;
 use crate::replica::registers::in_flight::sent::{Inquiry, Question, Sent};
 use crate::replica::registers::in_flight::swap::Fate;
 use crate::replica::registers::stored::table::Records;
-use crate::replica::runtime::{Context, Event, Origin};
+use crate::replica::runtime::{Context, Origin};
 use crate::types::{Entry, Generation, KeyId, Lease, Register, Span, page_of};
-use crate::wire::{Message, Outcome};
+use crate::wire::Message;
 
 /// How often a question for all seats is repeated before a silent one counts as failed.
 const MAX_REPEATS: u8 = 3;
-
-enum Verdict {
-    Won(Outcome),
-    Lost,
-    /// The write's lease has ended, and nothing else can be found out.
-    Unknown,
-    Open(Question),
-}
 
 /// Records the writes that leave this seat, and runs their inquiries.
 pub(super) struct Inquirer<'a> {
@@ -82,54 +75,46 @@ impl Inquirer<'_> {
         let (generation, mut has_any) = (attempt.generation, false);
         attempt.pending.retain_mut(|pending| {
             let is_due = pending.is_in_doubt(generation) || pending.may_be_erased(self.records);
-            let Some(sent) = pending.sent.as_mut().filter(|_| is_due) else { return true };
+            let Some(sent) = pending.sent.as_deref().filter(|_| is_due) else { return true };
             has_any = true;
-            match (self.verdict(&pending.goal, sent), &mut pending.goal) {
-                (Verdict::Won(outcome), _) => {
-                    self.cx.emit(Event::Answer(pending.origin, outcome));
-                    return false;
+            let inquired = self.inquired(&pending.goal, sent);
+            match decide(self.cx.rules, generation, pending, Evidence::Inquiry(inquired)) {
+                Decision::Lost => pending.record_loss(),
+                Decision::Unknowable => pending.sent = None,
+                Decision::Wait | Decision::FinishOwnEnds => {
+                    if let Some((sent, question)) = pending.sent.as_mut().zip(inquired.question) {
+                        self.ask(generation, sent, question);
+                    }
                 }
-                (Verdict::Open(question), _) => self.ask(generation, sent, question),
-                (Verdict::Lost, Goal::Swap(swap)) => (swap.fate, pending.sent) = (Fate::Lost, None),
-                (Verdict::Lost | Verdict::Unknown, _) => pending.sent = None,
+                answer @ Decision::Tell(_) => return answer.deliver(self.cx, generation, pending),
             }
             true
         });
         has_any
     }
 
-    fn verdict(&self, goal: &Goal, sent: &Sent) -> Verdict {
-        let (rules, generation) = (self.cx.rules, sent.generation);
+    /// The question that can settle a write, and the replies to it so far.
+    fn inquired(&self, goal: &Goal, sent: &Sent) -> Inquired {
         let question = match goal {
-            Goal::Swap(_) => Question::Receipt,
-            _ if self.records.has_ended(&Lease::own_latch(sent.entry.request)) => Question::Epoch,
-            _ if self.records.is_expired(&sent.entry) => return Verdict::Unknown,
-            _ => Question::Leases,
+            Goal::Swap(_) => Some(Question::Receipt),
+            _ if self.records.has_ended(&Lease::own_latch(sent.entry.request)) => Some(Question::Epoch),
+            _ if self.records.is_expired(&sent.entry) => None,
+            _ => Some(Question::Leases),
         };
-        let inquiry = sent.inquiry.as_ref().filter(|inquiry| inquiry.question == question);
-        let replied = inquiry.map_or(0, |inquiry| inquiry.poll.count());
-        let is_flagged = inquiry.is_some_and(|inquiry| inquiry.is_flagged);
-        let has_quorum = replied >= self.electorate.quorum();
-        if question == Question::Leases {
-            return if has_quorum && !is_flagged { Verdict::Lost } else { Verdict::Open(question) };
-        }
-        let is_complete =
-            replied == self.electorate.seats().count() || has_quorum && !rules.inquiries_ask_all_seats();
-        match goal {
-            _ if sent.term.is_none_or(|term| term != self.term && rules.inquiries_end_with_term()) => {
-                Verdict::Unknown
-            }
-            Goal::Swap(swap) if swap.fate == Fate::Chosen || is_flagged => {
-                Verdict::Won(Outcome::Value { entry: sent.entry.clone(), generation, won: true })
-            }
-            Goal::Swap(_) if inquiry.is_some_and(|inquiry| inquiry.is_forgotten) && is_complete => {
-                Verdict::Unknown
-            }
-            Goal::Swap(_) if is_complete => Verdict::Lost,
-            _ if is_complete && self.is_retired(&sent.entry) => Verdict::Unknown,
-            _ if is_complete => Verdict::Won(Outcome::Erased { generation }),
-            _ if inquiry.is_some_and(|inquiry| inquiry.repeats > MAX_REPEATS) => Verdict::Unknown,
-            _ => Verdict::Open(question),
+        let inquiry = sent.inquiry.as_ref().filter(|inquiry| Some(inquiry.question) == question);
+        let replies = match inquiry.map_or(0, |inquiry| inquiry.poll.count()) {
+            count if count == self.electorate.seats().count() => Replies::All,
+            count if count >= self.electorate.quorum() => Replies::Quorum,
+            _ => Replies::Few,
+        };
+        Inquired {
+            question,
+            replies,
+            term: self.term,
+            is_flagged: inquiry.is_some_and(|inquiry| inquiry.is_flagged),
+            is_forgotten: inquiry.is_some_and(|inquiry| inquiry.is_forgotten),
+            is_retired: question == Some(Question::Epoch) && self.is_retired(&sent.entry),
+            is_overdue: inquiry.is_some_and(|inquiry| inquiry.repeats > MAX_REPEATS),
         }
     }
 

@@ -173,7 +173,7 @@ impl ReplyHandler<'_> {
         if !matches!(verdict, Verdict::Wait) && self.table.records.id(slot).is_some_and(|id| !id.is_system())
         {
             for get in attempt.pending.iter_mut().filter(|pending| pending.is_read()) {
-                if get.joined < attempt.query || !rules.vacancy_follows_the_get() {
+                if get.arrived_before(attempt.query) || !rules.vacancy_follows_the_get() {
                     get.read_in = Some(attempt.generation);
                 }
             }
