@@ -1,6 +1,6 @@
 //! What seats tell each other about the queue of a busy key or a lock.
 
-use super::{Arrival, Message, Reservation};
+use super::{Arrival, Message, Reservation, outside};
 use crate::types::{KeyId, Seat};
 
 /// A seat's news about its oldest request for a key.
@@ -20,7 +20,7 @@ impl Announcement {
             Message::Waiting { id, oldest } => Some((id, Self::Waiting(*oldest))),
             Message::RelayedWaiting { seat, id, oldest } => Some((id, Self::RelayedWaiting(*seat, *oldest))),
             Message::Queued { id, reservation } => Some((id, Self::Swap(*reservation))),
-            _ => None,
+            outside!(queue) => None,
         }
     }
 

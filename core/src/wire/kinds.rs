@@ -1,6 +1,6 @@
 //! What kinds of message have in common.
 
-use super::Message;
+use super::{Message, Source, outside};
 use crate::paxos::QueryId;
 use crate::types::Register;
 
@@ -25,25 +25,7 @@ impl Message {
 
     /// Returns whether this is a query, which only a seat of the sender's epoch may answer.
     pub fn is_query(&self) -> bool {
-        matches!(
-            self,
-            Self::Prepare { .. }
-                | Self::PrepareRevision { .. }
-                | Self::Accept { .. }
-                | Self::Read { .. }
-                | Self::Fence { .. }
-                | Self::Sync { .. }
-                | Self::AskReport { .. }
-                | Self::Pause { .. }
-                | Self::Bind { .. }
-                | Self::SuspicionQuery { .. }
-                | Self::ClockQuery { .. }
-                | Self::Scan { .. }
-        )
-    }
-
-    pub(crate) fn is_of_sync(&self) -> bool {
-        matches!(self, Self::Sync { .. } | Self::Synced { .. } | Self::AskReport { .. } | Self::Report { .. })
+        self.source() == Source::SeatOfEpoch
     }
 
     /// Returns the query that this message answers, if it is an acceptor's reply.
@@ -53,7 +35,7 @@ impl Message {
             | Self::Accepted { query, .. }
             | Self::Rejected { query, .. }
             | Self::ReadReply { query, .. } => Some(*query),
-            _ => None,
+            outside!(reply) => None,
         }
     }
 }

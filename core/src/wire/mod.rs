@@ -11,11 +11,11 @@ mod items;
 mod kinds;
 mod listing_token;
 mod message;
-mod numbers;
 mod op;
 mod report;
 mod reservation;
 mod swap_kind;
+mod table;
 pub(crate) mod versions;
 
 pub(crate) use announcement::Announcement;
@@ -32,6 +32,7 @@ pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub use report::Report;
 pub use reservation::Reservation;
 pub(crate) use swap_kind::SwapKind;
+pub(crate) use table::{Departure, Source, group, outside};
 
 pub use crate::types::Limits;
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::misrouted;
 use crate::codec::{Malformed, decode};
 use crate::replica::Replica;
 use crate::replica::client::{Request, Response};
@@ -12,7 +13,7 @@ use crate::replica::runtime::{Event, FIRST_ECHO, Origin, PartHeader, Sender};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Error, Seat};
 use crate::wire::versions::{HAS_HELLO, versions_differ};
-use crate::wire::{Hello, Message, Messages, Outcome, PROTOCOL, protocol_of};
+use crate::wire::{Hello, Message, Messages, Outcome, PROTOCOL, Source, outside, protocol_of};
 
 impl Replica {
     /// Decodes and handles one message at a time, so that a frame takes no more memory than its largest message.
@@ -26,11 +27,6 @@ impl Replica {
         loop {
             match messages.next() {
                 None => return,
-                Some(Ok(ref mut message))
-                    if message.register().is_some() || message.replies_to().is_some() =>
-                {
-                    self.handle_if_authorised(link, message);
-                }
                 Some(Ok(message)) => self.handle_message(link, message),
                 Some(Err(_)) if self.is_newer(link) && messages.skip_unknown() => {}
                 Some(Err(malformed)) => return self.handle_malformed(link, bytes, &malformed),
@@ -66,7 +62,25 @@ impl Replica {
         self.peers.close(&mut self.cx, &self.membership, link, reason);
     }
 
-    fn handle_message(&mut self, link: LinkId, message: Message) {
+    /// Checks the sender of a message against the [table](crate::wire::Source), and passes the message on.
+    #[inline]
+    fn handle_message(&mut self, link: LinkId, mut message: Message) {
+        match message.source() {
+            Source::Anyone => self.handle_handshake(link, message),
+            Source::Greeted => {
+                if let Some(peer) = self.peers.greeted_as(link) {
+                    self.handle_greeted(link, peer, message);
+                }
+            }
+            Source::Store | Source::Seat | Source::SeatOfEpoch => {
+                if let Some(seat) = self.authorised_seat(link, &message) {
+                    self.handle_seat(Sender { seat, link: Some(link) }, &mut message);
+                }
+            }
+        }
+    }
+
+    fn handle_handshake(&mut self, link: LinkId, message: Message) {
         let peer = self.peers.greeted_as(link);
         match message {
             Message::Hello { hello } => self.handle_hello(link, hello),
@@ -76,7 +90,8 @@ impl Replica {
                 self.peers.handle_runs(&mut self.cx, &mut self.membership, link, nonce, &linked);
                 self.peers.admit_successors(&mut self.cx, &mut self.membership);
             }
-            Message::Challenge { successor } if peer.is_some() => {
+            Message::Challenge { .. } if peer.is_none() => {}
+            Message::Challenge { successor } => {
                 self.peers.handle_challenge(&mut self.cx, &self.membership, link, successor);
             }
             Message::Copied { mut conflict } => {
@@ -86,12 +101,7 @@ impl Replica {
                     && self.membership.holds(self.cx.rules, rival.seat, rival.store);
                 self.peers.handle_conflict(&mut self.cx, &self.membership, link, conflict);
             }
-            // Everything else is ignored until the peer's Hello is accepted.
-            _ => {
-                if let Some(peer) = peer {
-                    self.handle_greeted(link, peer, message);
-                }
-            }
+            outside!(handshake) => misrouted(),
         }
     }
 
@@ -119,13 +129,7 @@ impl Replica {
         self.peers.refused_by(&self.cx, &self.membership, reason, by_cluster);
     }
 
-    fn handle_greeted(&mut self, link: LinkId, peer: GreetedAs, mut message: Message) {
-        if let Message::Copying {} = message {
-            self.cx.record_catching_up(link);
-            if self.forwards_calls() {
-                return self.remote.avoid_catching_up(&mut self.cx, &self.peers, link);
-            }
-        }
+    fn handle_greeted(&mut self, link: LinkId, peer: GreetedAs, message: Message) {
         let cx = &mut self.cx;
         match message {
             Message::Goodbye {} => {
@@ -153,7 +157,8 @@ impl Replica {
                 self.consider_catch_up(link, learned);
             }
             Message::Pong { number } => self.handle_pong(link, number),
-            Message::Probe {} if self.peers.electorate().may_vote() => cx.probes.request(),
+            Message::Probe {} if !self.peers.electorate().may_vote() => {}
+            Message::Probe {} => cx.probes.request(),
             Message::Receiving {} => cx.probes.record_progress(cx.now, link),
             Message::Quotas { quotas, size } => self.handle_quotas(link, &quotas, size),
             Message::Limits { limits } => self.handle_limits(link, *limits),
@@ -183,21 +188,22 @@ impl Replica {
             Message::Part { of, length, at, bytes } => {
                 self.handle_part(link, PartHeader { of, length, at }, &bytes)
             }
-            Message::Hello { .. } | Message::Refuse { .. } | Message::Removed { .. } => {}
-            _ => self.handle_if_authorised(link, &mut message),
+            Message::Copying {} => self.handle_catching_up(link),
+            #[cfg(feature = "rooms")]
+            Message::CopyAge { age } => self.record_copy_age(link, age),
+            #[cfg(not(feature = "rooms"))]
+            Message::CopyAge { .. } => {}
+            outside!(peer) => misrouted(),
         }
     }
 
-    /// Handles a message that only a seat may send. A peer has no seat before its Hello is accepted.
-    fn handle_if_authorised(&mut self, link: LinkId, message: &mut Message) {
-        #[cfg(feature = "rooms")]
-        match *message {
-            Message::CopyAge { age } => return self.record_copy_age(link, age),
-            Message::Pull { .. } => self.send_copy_age(link),
-            _ => {}
-        }
-        if let Some(seat) = self.authorised_seat(link, message) {
-            self.handle_seat(Sender { seat, link: Some(link) }, message);
+    fn handle_catching_up(&mut self, link: LinkId) {
+        self.cx.record_catching_up(link);
+        if self.forwards_calls() {
+            self.remote.avoid_catching_up(&mut self.cx, &self.peers, link);
+        } else if let Some(seat) = self.peers.held_seat(&self.cx, &self.membership, link) {
+            // That seat drops what is forwarded to it, so this one proposes it itself.
+            self.registers.attempts.home_lost(&self.registers.table.records, seat);
         }
     }
 
@@ -210,7 +216,7 @@ impl Replica {
         self.remote.handle_response(cx, self.peers.electorate(), response);
     }
 
-    /// The seat for which a peer may send this message, if any.
+    /// The seat for which a peer may send this message, if any. A peer has none before its Hello is accepted.
     fn authorised_seat(&self, link: LinkId, message: &Message) -> Option<Seat> {
         let held = self.peers.held_seat(&self.cx, &self.membership, link);
         // When a room's only seat moves, its previous holder is the only source of decisions.
@@ -231,9 +237,7 @@ impl Replica {
             #[cfg(feature = "rooms")]
             _ if self.is_gathered(link, message) => true,
             Message::Chosen { .. } => id.is_some_and(Bootstrap::decides_seats),
-            // A spare catches up in advance, so that it can vote as soon as it gets a seat.
-            Message::Pull { .. } | Message::Fetch { .. } | Message::AskTimers { .. } => true,
-            _ => false,
+            _ => message.source() == Source::Store,
         };
         seat.or_else(|| self.peers.claimed_seat_in_cluster(&self.membership, link).filter(|_| needs_no_seat))
     }

@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use crate::replica::Replica;
 use crate::replica::client::{self, Request};
-use crate::replica::durability::digests;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Error, Health};
-use crate::wire::{Claim, Message, Op, Outcome, Report};
+use crate::wire::{Claim, DigestPage, Message, Op, Outcome, Report};
 
 /// The limit, in bytes, of the rows that wait for a stalled disk. Only a batch frees those of erased keys.
 const MAX_UNWRITTEN: usize = 32 << 20;
@@ -70,21 +69,11 @@ impl Replica {
         }
     }
 
-    pub(super) fn handle_comparison(&mut self, link: LinkId, message: Message) {
-        match message {
-            Message::Compare { pass, after, upto } => {
-                let is_loaded = self.catch_up.is_loaded(self.cx.now);
-                let page = digests::page(&self.cx, &self.registers.table, pass, after, upto, is_loaded);
-                self.cx.outbox.send(&[link], &Message::Digests { page });
-            }
-            Message::Digests { page } => {
-                let Some(claim) = self.comparable(link) else { return };
-                self.digests.pass(claim).handle_page(&self.cx, self.registers.records(), page);
-                // Only a pass for `paxoskv check` continues at once.
-                self.compare_stores();
-            }
-            _ => {}
-        }
+    pub(super) fn handle_digests(&mut self, link: LinkId, page: &DigestPage) {
+        let Some(claim) = self.comparable(link) else { return };
+        self.digests.pass(claim).handle_page(&self.cx, self.registers.records(), page);
+        // Only a pass for `paxoskv check` continues at once.
+        self.compare_stores();
     }
 
     /// Answers a request for the report, or a put that a withdrawn seat has no memory for. Returns whether it did.

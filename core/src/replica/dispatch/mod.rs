@@ -6,7 +6,8 @@
 //! | Module | Routes |
 //! |---|---|
 //! | `frames` | Frames, and the messages that any peer may send |
-//! | `seats` | The messages that only a seat may send |
+//! | `seats` | The messages that only a seat may send, by their handler in the [table](crate::wire::Source) |
+//! | `paxos` | Those about one register, and the acceptors' replies |
 //! | `queues` | Places in queues, also between seats that have no link |
 //! | `calls` | Client requests |
 //! | `timers` | Expired timers |
@@ -35,6 +36,7 @@ mod health;
 mod hedging;
 mod inspect;
 mod maintenance;
+mod paxos;
 mod progress;
 mod queues;
 mod quotas;
@@ -58,6 +60,12 @@ use super::reconfig::TransferHandler;
 use super::runtime::{Event, Input, Origin};
 use crate::types::Error;
 use crate::wire::Message;
+
+/// A handler has got another handler's message. A release build drops it, which is as safe as its loss.
+#[track_caller]
+fn misrouted() {
+    debug_assert!(false, "the table of messages and `dispatch` disagree");
+}
 
 impl Replica {
     pub(super) fn dispatch(&mut self, input: Input) {

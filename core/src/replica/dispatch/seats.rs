@@ -1,19 +1,20 @@
 //! The messages that only a seat may send, from a peer or from this seat itself.
 
-use std::mem::{replace, take};
+use std::mem::take;
 
+use super::misrouted;
 use crate::paxos::QueryId;
 use crate::replica::Replica;
 use crate::replica::client::scans;
 use crate::replica::durability::catch_up::{self, DecisionPage, Progress};
+use crate::replica::durability::{digests, reports};
 use crate::replica::liveness::{extension, failure_detector};
 use crate::replica::maintenance::{Ack, Deferred, Step};
-use crate::replica::reconfig::{Head, Part, bootstrap};
-use crate::replica::registers::{Query, Reply, Vote};
-use crate::replica::runtime::{Sender, Slot, Timer};
+use crate::replica::reconfig::{Head, Part};
+use crate::replica::runtime::{Sender, Timer};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, KeyVersion, Register, is_page};
-use crate::wire::{Asked, EndedLeases, Flags, Message};
+use crate::types::Seat;
+use crate::wire::{EndedLeases, Message, group, outside};
 
 impl Replica {
     /// Borrows the message, which is too large to move from call to call, and may take its contents.
@@ -36,57 +37,17 @@ impl Replica {
         if !self.pause.admit(&self.cx, from, message) {
             return;
         }
-        if let Some(id) = message.register().map(|register| &register.id) {
-            if is_page(id) {
-                return; // Pages of ended leases are local to each store.
-            }
-            self.cx.probes.record_message();
-            let slot = self.registers.table.records.open(id);
-            let needs_no_vote = matches!(
-                message,
-                Message::Chosen { .. }
-                    | Message::Stale { .. }
-                    | Message::Decided { .. }
-                    | Message::DecidedRevision { .. }
-            );
-            if needs_no_vote
-                || self.peers.electorate().votes_on(id)
-                || bootstrap::helps_finish(&self.cx, &self.membership, self.registers.records(), message)
-            {
-                self.handle_register(from, slot, message);
-            } else if let (Message::Forward { .. }, Some(link)) = (&message, from.link) {
-                self.peers.send_catching_up(&mut self.cx, &self.membership, link);
-            }
-            self.registers.table.records.close(slot);
-        } else if let Some(query) = message.replies_to() {
-            if let Some(link) = from.link {
-                self.cx.probes.record_progress(self.cx.now, link);
-            }
-            if let Some(slot) = self.registers.attempts.queried(query.number)
-                && query.opening == self.cx.me.opening
-                && !(self.pause.is_frozen()
-                    && self.would_stay_frozen(self.registers.records().id(slot), message))
-            {
-                self.handle_reply(Reply { from: from.seat, query, slot }, message);
-            }
-        } else if matches!(message, Message::Pause { .. } | Message::Paused { .. } | Message::Bind { .. }) {
-            self.handle_pause(from, message);
-        } else if matches!(message, Message::Scan { .. } | Message::Scanned { .. }) {
-            self.handle_scan(from, message);
-        } else if message.is_of_sync() {
-            self.handle_sync(from, message);
-        } else if let Some(link) = from.link {
-            match replace(message, Message::Goodbye {}) {
-                message @ (Message::Compare { .. } | Message::Digests { .. }) => {
-                    self.handle_comparison(link, message)
-                }
-                message @ (Message::Waiting { .. }
-                | Message::RelayedWaiting { .. }
-                | Message::Queued { .. }) => self.handle_announcement(from.seat, link, &message),
-                Message::AskTimers { after } => self.send_timers(link, after),
-                Message::Timers { clock, timers } => self.adopt_timers(link, clock, &timers),
-                message => self.handle_other(link, from, message),
-            }
+        match (&*message, from.link) {
+            (group!(register) | group!(decision), _) => self.handle_about_register(from, message),
+            (group!(reply), _) => self.handle_reply(from, message),
+            (group!(poll), _) => self.handle_poll(from, message),
+            (group!(liveness), Some(link)) => self.handle_liveness(from.seat, link, message),
+            (group!(transfer), Some(link)) => self.handle_transfer(from, link, message),
+            (group!(queue), Some(link)) => self.handle_announcement(from.seat, link, message),
+            (group!(retired), _) => {}
+            // A seat never sends these to itself.
+            (group!(liveness) | group!(transfer) | group!(queue), None) => misrouted(),
+            (group!(handshake) | group!(peer), _) => misrouted(),
         }
     }
 
@@ -105,163 +66,33 @@ impl Replica {
         })
     }
 
-    /// Whether a query's ballot is its sender's, and the query belongs to the current epoch.
-    fn is_current(&self, from: Sender, message: &Message) -> bool {
-        let (register, epoch) = match message {
-            Message::Prepare { ballot, .. }
-            | Message::PrepareRevision { ballot, .. }
-            | Message::Accept { ballot, .. }
-                if ballot.seat != from.seat =>
-            {
-                return false;
-            }
-            Message::Prepare { register, ballot, .. }
-            | Message::PrepareRevision { register, ballot, .. }
-            | Message::Voted { register, ballot, .. }
-            | Message::Accept { register, ballot, .. } => (register, ballot.epoch),
-            Message::Read { register, epoch, .. } => (register, *epoch),
-            _ => return true,
-        };
-        let current = self.membership.epoch();
-        // The roster that follows an epoch is decided by the seats of that epoch.
-        (epoch == current || !self.cx.rules.epochs_match())
-            && Bootstrap::ends_epoch(&register.id).is_none_or(|ends| ends == current)
+    /// Starts to catch up with a seat's changes up to `learned`, unless it is this seat. Returns the target.
+    pub(super) fn catch_up_with(&mut self, from: Sender, learned: u64) -> Option<Progress> {
+        let Some(link) = from.link else { return Some(Progress { store: self.cx.me.store, learned }) };
+        let claim = self.peers.hello(link)?.claim?;
+        self.catch_up.pull_if_behind(&mut self.cx, &self.store, link, claim, learned);
+        Some(Progress { store: claim.store, learned })
     }
 
-    /// A message about one register, whose key is open in `slot`.
-    fn handle_register(&mut self, from: Sender, slot: Slot, message: &Message) {
-        if !self.is_current(from, message) {
-            return;
-        }
-        let (cx, registers) = (&mut self.cx, &mut self.registers);
-        if let Message::Prepare { register, .. }
-        | Message::PrepareRevision { register, .. }
-        | Message::Accept { register, .. }
-        | Message::Read { register, .. }
-        | Message::Forward { register, .. } = message
+    /// The questions that a seat also puts to itself, and their replies. Only a voter answers them.
+    fn handle_poll(&mut self, from: Sender, message: &mut Message) {
+        let (cx, electorate, registers) = (&mut self.cx, self.peers.electorate(), &mut self.registers);
+        let (syncs, own_epoch) = (&mut self.watches.walks.syncs, electorate.epoch());
+        if from.link.is_none()
+            && matches!(message, Message::Pause { .. } | Message::Bind { .. } | Message::Paused { .. })
         {
-            let generation = registers.records().lifted(slot, register.generation);
-            if generation > register.generation {
-                return from.reply(cx, Message::Stale { register: register.clone(), generation });
-            }
-        }
-        let query =
-            |id: &QueryId, register: &Register| Query { from, id: *id, register: register.clone(), slot };
-        match message {
-            Message::Prepare { query: id, register, ballot, asked } => {
-                registers.acceptor(cx).handle_prepare(
-                    query(id, register),
-                    *ballot,
-                    &Asked::from_wire(asked.clone()),
-                );
-            }
-            Message::PrepareRevision { query: id, register, ballot, base } => {
-                registers.learner(cx).learn(slot, register.generation, base.clone());
-                registers.acceptor(cx).handle_prepare_revision(query(id, register), *ballot, base);
-            }
-            Message::Accept { query: id, register, ballot, entry } => {
-                // Since a roster was first proposed, too many of its stores may have been lost.
-                let is_roster = Bootstrap::ends_epoch(&register.id).is_some();
-                if !is_roster || self.peers.is_roster_viable(cx, &self.membership, &entry.value) {
-                    registers.acceptor(cx).handle_accept(query(id, register), *ballot, entry.clone());
-                }
-            }
-            Message::Read { query: id, register, asked, .. } => {
-                registers.acceptor(cx).handle_read(query(id, register), &Asked::from_wire(asked.clone()));
-            }
-            Message::Forward { register, entry } => {
-                registers.acceptor(cx).handle_forward(from, slot, register.clone(), entry.clone());
-            }
-            Message::ShareVote { to, .. } => {
-                registers.acceptor(cx).share_vote(self.peers.electorate(), slot, *to)
-            }
-            _ => self.handle_decision(from, slot, message),
-        }
-    }
-
-    fn handle_decision(&mut self, from: Sender, slot: Slot, message: &Message) {
-        let (cx, registers) = (&mut self.cx, &mut self.registers);
-        match *message {
-            Message::Decided { ref register, ballot, in_force } => {
-                let unlinked = self.unlinked_waiters(from.seat, slot);
-                let mut learner = self.registers.learner(&mut self.cx);
-                learner.handle_decided(from, slot, register.clone(), 0, ballot, in_force);
-                unlinked.into_iter().for_each(|link| self.relay_decision(link, slot, register));
-            }
-            Message::DecidedRevision { ref register, revision, ballot, in_force } => {
-                registers.learner(cx).handle_decided(
-                    from,
-                    slot,
-                    register.clone(),
-                    revision,
-                    ballot,
-                    in_force,
-                );
-            }
-            Message::Voted { ref register, revision, ballot, flagged } => {
-                let vote = Vote {
-                    version: KeyVersion { generation: register.generation, revision },
-                    ballot,
-                    flagged,
-                };
-                registers.learner(cx).handle_voted(
-                    from,
-                    slot,
-                    register,
-                    vote,
-                    self.peers.electorate().quorum(),
-                );
-            }
-            Message::Stale { ref register, generation } => {
-                registers.learner(cx).handle_stale(slot, register.generation, generation);
-                self.catch_up.record_known(cx, &mut self.store, register, u64::MAX);
-            }
-            Message::Chosen { ref register, ref entry } => {
-                registers.learner(cx).learn(slot, register.generation, entry.clone());
-                self.catch_up.record_known(cx, &mut self.store, register, entry.revision());
-            }
-            _ => {}
-        }
-    }
-
-    fn handle_reply(&mut self, reply: Reply, message: &mut Message) {
-        let mut replies = self.registers.replies(&mut self.cx, self.peers.electorate());
-        match message {
-            Message::Promise { state, ended, .. } => {
-                replies.handle_promise(reply, state.clone(), Flags::from_wire(take(ended)))
-            }
-            Message::Accepted { flagged, .. } => replies.handle_accepted(reply, *flagged),
-            Message::Rejected { promised, .. } => replies.handle_rejected(reply, *promised),
-            Message::ReadReply { state, ended, .. } => {
-                replies.handle_read_reply(reply, state.clone(), Flags::from_wire(take(ended)))
-            }
-            _ => {}
-        }
-    }
-
-    fn handle_scan(&mut self, from: Sender, message: &mut Message) {
-        let (cx, electorate) = (&mut self.cx, self.peers.electorate());
-        match message {
-            Message::Scan { query, session, after } if electorate.may_vote() => {
-                let keys = scans::attached(&self.registers.table, *session, after.as_ref());
-                from.reply(cx, Message::Scanned { query: *query, epoch: electorate.epoch(), keys });
-            }
-            Message::Scanned { query, epoch, keys } => {
-                self.requests.scans.handle_reply(cx, electorate, from.seat, *query, *epoch, take(keys));
-            }
-            _ => {}
-        }
-    }
-
-    fn handle_pause(&mut self, from: Sender, message: &Message) {
-        if from.link.is_none() {
             // The next step is taken after the next input. A cluster of one seat might wait long for one.
-            self.cx.timers.set(self.cx.now, Timer::Pause);
+            cx.timers.set(cx.now, Timer::Pause);
         }
         match *message {
-            Message::Pause { query, step } if self.peers.electorate().may_vote() => {
+            Message::Pause { .. }
+            | Message::Scan { .. }
+            | Message::Sync { .. }
+            | Message::AskReport { .. }
+                if !electorate.may_vote() => {}
+            Message::Pause { query, step } => {
                 let Some(step) = Step::from_wire(step) else { return };
-                let deferred = self.pause.handle(&mut self.cx, &mut self.registers, from, query, step);
+                let deferred = self.pause.handle(cx, registers, from, query, step);
                 self.replay(deferred);
             }
             Message::Bind { query, learned } => {
@@ -276,28 +107,42 @@ impl Replica {
                     self.compaction.coordinator.record(ack);
                 }
             }
-            _ => {}
+            Message::Scan { query, session, ref after } => {
+                let keys = scans::attached(&registers.table, session, after.as_ref());
+                from.reply(cx, Message::Scanned { query, epoch: own_epoch, keys });
+            }
+            Message::Scanned { query, epoch, ref mut keys } => {
+                self.requests.scans.handle_reply(cx, electorate, from.seat, query, epoch, take(keys));
+            }
+            Message::Sync { query } => syncs.handle_query(cx, registers, from, query, own_epoch),
+            Message::Synced { query, epoch, learned } => {
+                if let Some(progress) = self.catch_up_with(from, learned) {
+                    self.watches.walks.syncs.handle_reply(from.seat, query, epoch, progress);
+                }
+            }
+            Message::AskReport { query, after } => {
+                if let Some(report) = reports::report(cx, registers, query, own_epoch, after) {
+                    from.reply(cx, report);
+                }
+            }
+            Message::Report { query, epoch, ref mut items, ref ended } => {
+                if self.merge_ended(ended) {
+                    self.watches.walks.syncs.reports.record(from.seat, query, epoch, take(items));
+                }
+            }
+            outside!(poll) => misrouted(),
         }
     }
 
-    /// Starts to catch up with a seat's changes up to `learned`, unless it is this seat. Returns the target.
-    pub(super) fn catch_up_with(&mut self, from: Sender, learned: u64) -> Option<Progress> {
-        let Some(link) = from.link else { return Some(Progress { store: self.cx.me.store, learned }) };
-        let claim = self.peers.hello(link)?.claim?;
-        self.catch_up.pull_if_behind(&mut self.cx, &self.store, link, claim, learned);
-        Some(Progress { store: claim.store, learned })
-    }
-
-    /// Another seat's message that is not about one register.
-    fn handle_other(&mut self, link: LinkId, from: Sender, message: Message) {
+    /// The messages by which leases end.
+    fn handle_liveness(&mut self, seat: Seat, link: LinkId, message: &Message) {
         let (cx, electorate, registers) = (&mut self.cx, self.peers.electorate(), &mut self.registers);
-        let seat = from.seat;
-        match message {
+        match *message {
             Message::Left { incarnation } => {
                 self.detector.record_left(cx, electorate, registers, &self.watches, incarnation);
             }
             Message::RelayedHeartbeat { incarnation, number } => {
-                let granted = extension::grant(cx, electorate, &mut self.registers, incarnation, number);
+                let granted = extension::grant(cx, electorate, registers, incarnation, number);
                 self.detector.handle_relayed(cx, electorate, link, granted);
             }
             Message::RelayedHeartbeatAck { incarnation, number, terms } => {
@@ -309,43 +154,63 @@ impl Replica {
             Message::SuspicionReply { query, lost_for } => {
                 self.detector.handle_reply(cx, electorate, registers, &self.watches, (seat, query), lost_for);
             }
-            Message::ClockQuery { query } if electorate.may_vote() => {
+            Message::ClockQuery { .. } if !electorate.may_vote() => {}
+            Message::ClockQuery { query } => {
                 let unix_ms = cx.unix_ms();
                 cx.outbox.send(&[link], &Message::ClockReply { query, unix_ms });
             }
-            Message::ClockReply { query, unix_ms }
-                if !self.requests.clock.record(cx, seat, query, unix_ms) =>
-            {
-                self.detector.handle_clock_reply(cx, electorate, registers, seat, query, unix_ms);
+            Message::ClockReply { query, unix_ms } => {
+                if !self.requests.clock.record(cx, seat, query, unix_ms) {
+                    self.detector.handle_clock_reply(cx, electorate, registers, seat, query, unix_ms);
+                }
             }
+            Message::AskTimers { after } => self.send_timers(link, after),
+            Message::Timers { clock, ref timers } => self.adopt_timers(link, clock, timers),
+            outside!(liveness) => misrouted(),
+        }
+    }
+
+    /// The messages by which a store obtains or checks what another has.
+    fn handle_transfer(&mut self, from: Sender, link: LinkId, message: &mut Message) {
+        #[cfg(feature = "rooms")]
+        if let Message::Pull { .. } = message {
+            self.send_copy_age(link);
+        }
+        let (cx, electorate, registers) = (&mut self.cx, self.peers.electorate(), &mut self.registers);
+        match *message {
+            Message::Pull { .. } | Message::Fetch { .. } if !electorate.is_bootstrapped() => {}
+            Message::Pull { after } => {
+                let copied = catch_up::handle_pull(cx, &mut registers.table, link, after);
+                self.peers.record_catch_up_percent(link, after, copied);
+            }
+            Message::RevisedPage { after, upto, more, ref mut items, ref ended, ref mut revisions } => {
+                let page = DecisionPage { after, upto, more, items: take(items), revisions: take(revisions) };
+                self.handle_page(link, page, ended);
+            }
+            Message::Fetch { registers: ref mut wanted } => {
+                let first = wanted.first().map(|register| register.id.clone());
+                catch_up::handle_fetch(cx, registers.records(), link, take(wanted));
+                first
+                    .inspect(|id| registers.attempts.resend_revision(cx, &registers.table.records, id, from));
+            }
+            Message::Fence { .. } if !electorate.may_vote() => {}
+            Message::Fence { query } => registers.acceptor(cx).handle_fence(from, query),
+            Message::Fenced { query, learned } => self.handle_fenced(from, query, learned),
             Message::AskState {} => self.transfer_handler().handle_request(link, None),
             Message::AskStatePart { number, part } => {
                 self.transfer_handler().handle_request(link, Some(Part { number, index: part }));
             }
-            Message::State { number, part, more, epoch, votes, learned, undecided } => {
+            Message::State { number, part, more, epoch, votes, learned, ref mut undecided } => {
                 let head = Head { number, part, more, epoch, votes, learned };
-                self.transfer_handler().handle_state(link, head, undecided);
+                self.transfer_handler().handle_state(link, head, take(undecided));
             }
-            Message::Pull { after } if electorate.is_bootstrapped() => {
-                let copied = catch_up::handle_pull(cx, &mut registers.table, link, after);
-                self.peers.record_catch_up_percent(link, after, copied);
+            Message::Compare { pass, after, upto } => {
+                let is_loaded = self.catch_up.is_loaded(cx.now);
+                let page = digests::page(cx, &registers.table, pass, after, upto, is_loaded);
+                cx.outbox.send(&[link], &Message::Digests { page });
             }
-            Message::RevisedPage { after, upto, more, items, ended, revisions } => {
-                self.handle_page(link, DecisionPage { after, upto, more, items, revisions }, &ended);
-            }
-            Message::Fetch { registers: wanted } if electorate.is_bootstrapped() => {
-                let first = wanted.first().map(|register| register.id.clone());
-                catch_up::handle_fetch(cx, registers.records(), link, wanted);
-                first
-                    .inspect(|id| registers.attempts.resend_revision(cx, &registers.table.records, id, from));
-            }
-            // That seat drops what is forwarded to it, so this one proposes it itself.
-            Message::Copying {} => _ = registers.attempts.home_lost(&registers.table.records, seat),
-            Message::Fence { query } if electorate.may_vote() => {
-                registers.acceptor(cx).handle_fence(from, query)
-            }
-            Message::Fenced { query, learned } => self.handle_fenced(from, query, learned),
-            _ => {}
+            Message::Digests { ref page } => self.handle_digests(link, page),
+            outside!(transfer) => misrouted(),
         }
     }
 

@@ -1,42 +1,10 @@
 //! The syncs that listings and prefix watches wait for.
 
-use std::mem::take;
-
 use crate::replica::Replica;
-use crate::replica::durability::reports;
-use crate::replica::runtime::{Event, Sender};
+use crate::replica::runtime::Event;
 use crate::wire::Message;
 
 impl Replica {
-    pub(super) fn handle_sync(&mut self, from: Sender, message: &mut Message) {
-        let (may_vote, own_epoch) = (self.peers.electorate().may_vote(), self.peers.electorate().epoch());
-        match *message {
-            Message::Sync { query } if may_vote => {
-                self.watches.walks.syncs.handle_query(
-                    &mut self.cx,
-                    &mut self.registers,
-                    from,
-                    query,
-                    own_epoch,
-                );
-            }
-            Message::Synced { query, epoch, learned } => {
-                if let Some(progress) = self.catch_up_with(from, learned) {
-                    self.watches.walks.syncs.handle_reply(from.seat, query, epoch, progress);
-                }
-            }
-            Message::AskReport { query, after } if may_vote => {
-                if let Some(report) = reports::report(&self.cx, &self.registers, query, own_epoch, after) {
-                    from.reply(&mut self.cx, report);
-                }
-            }
-            Message::Report { query, epoch, ref mut items, ref ended } if self.merge_ended(ended) => {
-                self.watches.walks.syncs.reports.record(from.seat, query, epoch, take(items));
-            }
-            _ => {}
-        }
-    }
-
     /// Requests the reports and decisions that this seat's sync needs.
     pub(super) fn drive_sync(&mut self) {
         let (cx, electorate, walks) = (&mut self.cx, self.peers.electorate(), &mut self.watches.walks);

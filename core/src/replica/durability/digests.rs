@@ -147,7 +147,7 @@ impl Pass {
         }
     }
 
-    pub(crate) fn handle_page(&mut self, cx: &Context, records: &Records, page: DigestPage) {
+    pub(crate) fn handle_page(&mut self, cx: &Context, records: &Records, page: &DigestPage) {
         let is_expected = (page.pass, page.after) == (self.number, self.found.position);
         let Some(asked) = self.asked.take_if(|_| is_expected) else { return };
         let (seat, before) = (self.claim.seat, self.found.differing);

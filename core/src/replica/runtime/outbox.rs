@@ -23,7 +23,7 @@ use crate::sorted::{Gather, Map};
 use crate::storage::Batch;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::Bootstrap;
-use crate::wire::Message;
+use crate::wire::{Departure, Message};
 
 /// The largest frame, in bytes, into which messages are packed. A longer message is split into parts.
 pub(crate) const FRAME: usize = 16 << 10;
@@ -185,7 +185,7 @@ impl Outbox {
             Message::Accept { register, .. } if Bootstrap::decides(&register.id) => {
                 self.rules.one_bootstrap_per_founder()
             }
-            _ => depends_on_store(message) && self.rules.persist_before_answer(),
+            _ => message.departure() == Departure::WhenDurable && self.rules.persist_before_answer(),
         }
     }
 
@@ -323,90 +323,5 @@ impl Outbox {
 
     pub(crate) fn next(&mut self) -> Option<Output> {
         self.outputs.pop_front()
-    }
-}
-
-/// Whether a message always says something about its sender's store. There is no wildcard, so that each new message
-/// needs a decision.
-#[allow(clippy::too_many_lines)] // One line per message.
-fn depends_on_store(message: &Message) -> bool {
-    match message {
-        Message::Promise { .. }
-        | Message::Accepted { .. }
-        | Message::Voted { .. }
-        | Message::ReadReply { .. }
-        | Message::State { .. }
-        | Message::Fenced { .. }
-        | Message::Synced { .. }
-        | Message::Report { .. }
-        | Message::Scanned { .. }
-        | Message::Paused { .. }
-        | Message::LearnedPage { .. }
-        | Message::RevisedPage { .. }
-        | Message::Digests { .. }
-        | Message::HeartbeatAck { .. }
-        | Message::RelayedHeartbeatAck { .. }
-        // The asking seat counts its own suspicion.
-        | Message::SuspicionQuery { .. }
-        | Message::SuspicionReply { .. } => true,
-        Message::Hello { .. }
-        | Message::Refuse { .. }
-        | Message::Removed { .. }
-        | Message::Runs { .. }
-        | Message::Challenge { .. }
-        | Message::Copied { .. }
-        | Message::Waiting { .. }
-        | Message::RelayedWaiting { .. }
-        | Message::Copying {}
-        | Message::Voting { .. }
-        | Message::Goodbye {}
-        | Message::Ping { .. }
-        | Message::Pong { .. }
-        | Message::Probe {}
-        | Message::Isolated {}
-        | Message::Receiving {}
-        | Message::Addresses { .. }
-        | Message::Part { .. }
-        | Message::Prepare { .. }
-        | Message::PrepareRevision { .. }
-        | Message::DecidedRevision { .. }
-        | Message::SwapsEnabled {}
-        | Message::OlderSeats { .. }
-        | Message::Quotas { .. }
-        | Message::CopyAge { .. }
-        | Message::Limits { .. }
-        | Message::Paths { .. }
-        | Message::Contended { .. }
-        | Message::Queued { .. }
-        | Message::Held { .. }
-        | Message::Accept { .. }
-        | Message::ShareVote { .. }
-        | Message::Read { .. }
-        | Message::Scan { .. }
-        | Message::Rejected { .. }
-        | Message::Stale { .. }
-        | Message::Decided { .. }
-        | Message::Chosen { .. }
-        | Message::Forward { .. }
-        | Message::Fence { .. }
-        | Message::Sync { .. }
-        | Message::AskReport { .. }
-        | Message::AskState {}
-        | Message::AskStatePart { .. }
-        | Message::Pause { .. }
-        | Message::Bind { .. }
-        | Message::Response { .. }
-        | Message::Pull { .. }
-        | Message::Compare { .. }
-        | Message::Fetch { .. }
-        | Message::AskTimers { .. }
-        | Message::Timers { .. }
-        | Message::Heartbeat { .. }
-        | Message::RelayedHeartbeat { .. }
-        | Message::Left { .. }
-        | Message::ClockQuery { .. }
-        | Message::ClockReply { .. }
-        | Message::Request { .. }
-        | Message::Cancel { .. } => false,
     }
 }
