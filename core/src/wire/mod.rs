@@ -14,7 +14,7 @@ mod message;
 mod op;
 mod report;
 mod reservation;
-mod swap_kind;
+mod swap_request;
 mod table;
 pub(crate) mod versions;
 
@@ -31,7 +31,7 @@ pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub use report::Report;
 pub use reservation::Reservation;
-pub(crate) use swap_kind::SwapKind;
+pub(crate) use swap_request::{SwapKind, SwapRequest};
 pub(crate) use table::{Departure, Source, group, outside};
 
 pub use crate::types::Limits;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::routing::{is_hedgeable, seat_timeout, writes_revision};
+use super::routing::{is_hedgeable, is_write, seat_timeout, writes_revision};
 use super::tries::Tries;
 use crate::replica::runtime::Context;
 use crate::transport::LinkId;
@@ -163,10 +163,9 @@ impl Call {
             return Outcome::Failed { error: Error::LeaseEnded };
         }
         let is_misleading = match (&self.op, &outcome) {
-            (
-                Op::Swap { .. } | Op::Update { .. } | Op::Set { .. } | Op::Put { .. },
-                Outcome::Failed { error: Error::Overloaded { .. } },
-            ) => self.hedges > 0 || self.tries.has_abandoned() || writes_revision(&self.op),
+            (op, Outcome::Failed { error: Error::Overloaded { .. } }) if is_write(op) => {
+                self.hedges > 0 || self.tries.has_abandoned() || writes_revision(&self.op)
+            }
             (Op::End { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => true,
             (_, Outcome::Failed { error: Error::StoreFull { .. } }) => {
                 self.tries.has_abandoned() && cx.rules.full_means_no_effect()
@@ -186,8 +185,8 @@ impl Call {
     /// The operation for the next seat that executes it.
     pub(super) fn next_try(&self, cx: &Context) -> Op {
         let mut op = self.op.clone();
-        if let Op::Swap { is_retry, .. } | Op::Update { is_retry, .. } | Op::Set { is_retry, .. } = &mut op {
-            *is_retry |= !self.tries.is_empty() && cx.rules.retries_are_marked();
+        if !self.tries.is_empty() && cx.rules.retries_are_marked() {
+            op.mark_retry();
         }
         op
     }

@@ -7,6 +7,7 @@
 //! | `forwarded` | The state of one such call |
 //! | `tries` | Its requests, and which of them may have an effect |
 //! | `window` | Congestion control for those calls |
+//! | `profile` | A table of the operations |
 //! | `routing` | Which seat gets such a request, and for how long |
 //! | `listing` | Reads that one seat answers without a quorum |
 //! | `scans` | Quorum reads of the keys that are attached to a session |
@@ -19,6 +20,7 @@ mod checks;
 mod clock;
 mod forwarded;
 mod listing;
+mod profile;
 mod remote;
 mod requests;
 mod routing;

@@ -13,8 +13,8 @@ use std::time::Duration;
 use super::Request;
 use super::forwarded::Call;
 use super::routing::{
-    best_seat, first_seat, is_declined, is_hedgeable, is_local, is_renewal, is_stranded, outlasts_declines,
-    request_limit, seat_paces, seat_timeout, waits_by_design,
+    best_seat, first_seat, is_declined, is_hedgeable, is_local, is_renewal, is_stranded, is_write,
+    outlasts_declines, request_limit, seat_paces, seat_timeout, waits_by_design,
 };
 use super::window::Window;
 use crate::replica::peers::{Electorate, Peers};
@@ -350,7 +350,7 @@ impl Remote {
             return cx.timers.set(cx.after(cx.paced(cx.settings.retry_after, 4)), Timer::TryAnotherSeat(id));
         }
         if let Outcome::Moved { generation } = &outcome {
-            if matches!(call.op, Op::Put { .. } | Op::Swap { .. } | Op::Update { .. } | Op::Set { .. }) {
+            if is_write(&call.op) {
                 call.record_moved(*generation);
                 self.send(cx, electorate, id);
             }
@@ -471,12 +471,12 @@ impl Remote {
                     if let Op::Put { within, .. } = &mut op {
                         *within = None;
                     }
-                    let is_write = match &op {
+                    let matters = match &op {
                         Op::Put { id, .. } | Op::Swap { id, .. } => !id.is_in(SESSIONS),
-                        op => matches!(op, Op::Update { .. } | Op::Set { .. }),
+                        op => is_write(op),
                     };
                     let effect =
-                        if is_write && !call.tries.is_empty() { Effect::Unknown } else { Effect::None };
+                        if matters && !call.tries.is_empty() { Effect::Unknown } else { Effect::None };
                     let timeout = call.deadline.map(|at| at.saturating_sub(cx.now));
                     taken.push((Request { origin: Origin::Own(id), op, timeout }, effect));
                 }

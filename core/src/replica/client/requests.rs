@@ -17,7 +17,7 @@ use crate::transport::LinkId;
 use crate::types::{
     Bucket, CallId, Effect, Entry, Error, Generation, Key, KeyId, SessionId, first_perishable,
 };
-use crate::wire::{Message, Op, Outcome, Report, SwapKind, Version};
+use crate::wire::{Message, Op, Outcome, Report, SwapKind, SwapRequest, Version};
 
 /// Observers' large values in flight may take half the quota, and at least this many bytes.
 const MIN_UPLOADS: u64 = 32 << 20;
@@ -74,21 +74,22 @@ enum Waiting {
 fn runs_once(cx: &Context, op: &Op) -> bool {
     match op {
         Op::Put { id, within: None, turn: None, .. } => !id.is_claim() && cx.rules.bind_to_generation(),
-        Op::Swap { .. } | Op::Update { .. } | Op::Set { .. } | Op::Put { within: Some(_), .. } => {
-            writes_revision(op)
-        }
-        _ => false,
+        Op::Put { within: None, .. } => false,
+        op => writes_revision(op),
     }
 }
 
-/// Only a first try gets an offer, so that only one seat gives out the offered revisions.
-fn kind_of_update(cx: &Context, op: &Op) -> SwapKind {
-    match *op {
-        Op::Set { is_retry, skipped, spare, .. } if !is_retry || !cx.rules.only_first_tries_carry() => {
-            SwapKind::Set { offered: spare.min(skipped) }
-        }
-        _ => SwapKind::Update,
-    }
+fn goal_of(
+    cx: &Context,
+    SwapRequest { kind, expected, value, request, is_retry, skipped, .. }: SwapRequest<'_>,
+) -> Goal {
+    let kind = match kind {
+        SwapKind::Keepalive => return Goal::Keepalive(request.into()),
+        // Only a first try gets an offer, so that only one seat gives out the offered revisions.
+        SwapKind::Set { .. } if is_retry && cx.rules.only_first_tries_carry() => SwapKind::Update,
+        kind => kind,
+    };
+    Goal::Swap(Swap { kind, skipped, ..Swap::new(expected, value.cloned(), request, is_retry) })
 }
 
 impl Requests {
@@ -189,26 +190,16 @@ impl Requests {
     ) -> Result<Action, Box<Outcome>> {
         let failed = |error| Box::new(Outcome::Failed { error });
         self.check_capacity(cx, electorate, &op).map_err(failed)?;
-        let kind = kind_of_update(cx, &op);
         match op {
             Op::Put { id, entry, within, turn } => {
                 check_id(cx, &id).map_err(failed)?;
                 check_entry(cx, &id, &entry).map_err(failed)?;
                 Ok(Action::Decide(id, Goal::Put { entry, within, turn }))
             }
-            Op::Swap { id, expected, value, request, is_retry } => {
-                check_swap(cx, &id, value.as_ref()).map_err(failed)?;
-                let goal = match SwapKind::of_swap(expected) {
-                    SwapKind::Keepalive if value.is_some() => Goal::Keepalive(request.into()),
-                    _ => Goal::Swap(Swap::new(expected, value, request, is_retry)),
-                };
-                Ok(Action::Decide(id, goal))
-            }
-            Op::Update { id, expected, value, request, is_retry, skipped }
-            | Op::Set { id, expected, value, request, is_retry, skipped, .. } => {
-                check_swap(cx, &id, Some(&value)).map_err(failed)?;
-                let swap = Swap::new(expected, Some(value), request, is_retry);
-                Ok(Action::Decide(id, Goal::Swap(Swap { kind, skipped, ..swap })))
+            Op::Swap { .. } | Op::Update { .. } | Op::Set { .. } => {
+                let swap = op.as_swap().ok_or_else(|| failed(not_executed()))?;
+                check_swap(cx, swap.id, swap.value).map_err(failed)?;
+                Ok(Action::Decide(swap.id.clone(), goal_of(cx, swap)))
             }
             Op::Get { id } => {
                 check_id(cx, &id).map_err(failed)?;

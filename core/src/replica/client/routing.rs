@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use super::profile::{Hedging, Needs, Start, profile};
 use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, FRAME, Origin, slow_link_time};
 use crate::transport::LinkId;
-use crate::types::{CallId, ENDS, Error, NodeId, SESSIONS};
+use crate::types::{CallId, Error, NodeId, SESSIONS};
 use crate::wire::{Op, Outcome, Report};
 
 /// The timeout of the first seat. It doubles with each seat that times out, but by at most [`MAX_GROWTH`] on average:
@@ -22,15 +23,15 @@ const SETTLED_AFTER: Duration = Duration::from_secs(1);
 
 /// How long to wait for a seat before trying another, when `timeouts` seats have already timed out.
 pub(super) fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
-    match op {
-        Op::Watch { .. } | Op::WatchRevision { .. } => WATCH_TIMEOUT,
+    match profile(op).needs {
+        Needs::KeyChange => WATCH_TIMEOUT,
         // Each new seat has to sync first.
-        Op::Changes { .. } => WATCH_TIMEOUT.saturating_mul(timeouts.clamp(1, 6)),
+        Needs::PrefixChange => WATCH_TIMEOUT.saturating_mul(timeouts.clamp(1, 6)),
         // No other seat has this backup.
-        Op::Backup { .. } => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
+        Needs::OwnBackup => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
         // At another seat the put goes to the back of the queue, so the timeout has to grow for long queues.
-        Op::Put { turn: Some(_), .. } => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
-        op => {
+        Needs::Turn => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
+        Needs::OwnState | Needs::Quorum => {
             // A large value takes time on a slow link, and a retry would send it twice.
             let first = SEAT_TIMEOUT + slow_link_time(value_length(op));
             first.saturating_mul(2u32.saturating_pow(timeouts)).min(first + MAX_GROWTH * timeouts)
@@ -46,17 +47,18 @@ pub(super) fn seat_paces(op: &Op, timeouts: u32) -> u32 {
 
 /// Whether an operation can take any time, however fast the cluster is.
 pub(super) fn waits_by_design(op: &Op) -> bool {
-    matches!(
-        op,
-        Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } | Op::Put { turn: Some(_), .. }
-    )
+    matches!(profile(op).needs, Needs::Turn | Needs::KeyChange | Needs::PrefixChange)
+}
+
+pub(super) fn is_write(op: &Op) -> bool {
+    matches!(op, Op::Put { .. }) || op.as_swap().is_some()
 }
 
 /// Whether an operation writes a mutable key, or a tombstone.
 pub(super) fn writes_revision(op: &Op) -> bool {
     match op {
         Op::Put { entry, .. } => entry.stamp().is_some(),
-        op => matches!(op, Op::Swap { .. } | Op::Update { .. } | Op::Set { .. }),
+        op => op.as_swap().is_some(),
     }
 }
 
@@ -66,11 +68,7 @@ pub(super) fn is_renewal(op: &Op) -> bool {
 
 /// Whether a seat answers the operation from its own state, without a quorum.
 pub(crate) fn is_local(op: &Op) -> bool {
-    // This report is a step of a lock request, which must not wait for a slow seat.
-    if matches!(op, Op::Report { report: Report::Claims { .. } }) {
-        return false;
-    }
-    matches!(op, Op::Status {} | Op::Peek { .. } | Op::Report { .. } | Op::Keys { .. } | Op::Backup { .. })
+    matches!(profile(op).needs, Needs::OwnState | Needs::OwnBackup)
 }
 
 /// Whether a seat has turned down an operation that another may execute: it waits for its seat, or lacks the quorum
@@ -99,26 +97,13 @@ pub(super) fn is_still_linking(cx: &Context) -> bool {
 }
 
 /// The index of the seat to try first, modulo the number of connected seats.
-///
-/// - A local read goes to the seat that connected first: a user who gives one address wants that seat's view, even if
-///   the node has since discovered the others.
-/// - A write goes to the key's home seat, to which any other seat would forward it.
-/// - A node's prefix watchers start at one seat, and then follow [their cursors](seat_of_cursor).
-/// - Names come from one seat, so that they rise.
-/// - All other calls are spread over the seats.
 pub(super) fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: &Op) -> usize {
-    let home = match op {
-        op if is_local(op) => return 0,
-        Op::Put { id, .. } | Op::Swap { id, .. } | Op::Update { id, .. } | Op::Set { id, .. } => {
-            electorate.home_index(id)
-        }
-        // A client that steals a lock must have its put queued before it learns which holder to end.
-        Op::Get { id } if id.is_in("$lock") => electorate.home_index(id),
-        Op::End { lease } => electorate.home_index(&lease.end()),
-        // That seat learns of the end first, and reports it together with the answer to the release.
-        Op::Watch { id, .. } if id.is_in(ENDS) => electorate.home_index(id),
-        Op::Changes { .. } | Op::Names { .. } => Some(me.0[0].into()),
-        _ => None,
+    let home = match profile(op).start {
+        Start::FirstLinked => Some(0),
+        Start::HomeOf(id) => electorate.home_index(id),
+        Start::HomeOfEnd(lease) => electorate.home_index(&lease.end()),
+        Start::SameSeat => Some(me.0[0].into()),
+        Start::AnySeat => None,
     };
     home.unwrap_or_else(|| usize::try_from(call.0 % 1_000_003).unwrap_or(0))
 }
@@ -137,8 +122,7 @@ pub(crate) fn seat_of_cursor(peers: &Peers, op: &Op) -> Option<usize> {
 
 /// Whether the seat on a link lacks a quorum that the operation needs. Watches change seats by themselves.
 pub(super) fn is_stranded(cx: &Context, link: LinkId, op: &Op) -> bool {
-    let is_watch = matches!(op, Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. });
-    cx.probes.is_stranded(link) && !is_local(op) && !is_watch
+    cx.probes.is_stranded(link) && matches!(profile(op).needs, Needs::Quorum | Needs::Turn)
 }
 
 /// The first index from `next` on, modulo the number of links, whose seat is healthy, or else at least has a quorum.
@@ -163,33 +147,17 @@ pub(super) fn best_seat(cx: &Context, links: &[LinkId], next: usize, op: &Op, ha
 fn value_length(op: &Op) -> usize {
     match op {
         Op::Put { entry, .. } => entry.value.cbor().len(),
-        Op::Swap { value: Some(value), .. } | Op::Update { value, .. } | Op::Set { value, .. } => {
-            value.cbor().len()
-        }
-        _ => 0,
+        op => op.as_swap().and_then(|swap| swap.value).map_or(0, |value| value.cbor().len()),
     }
 }
 
 /// Whether a request that was sent at `since` should leave its seat if that is slow.
 pub(super) fn is_hedgeable(cx: &Context, op: &Op, since: Duration) -> bool {
     let is_recent = || cx.now.saturating_sub(since) < SETTLED_AFTER;
-    match op {
-        op if value_length(op) > FRAME => is_recent(),
-        Op::Put { turn: Some(_), .. } => is_recent(),
-        // A write with a TTL waits for it.
-        Op::Report { report: Report::Usage } => true,
-        Op::Attached { .. } | Op::Names { .. } | Op::Combine {} | Op::List { .. } | Op::Range { .. } => true,
-        Op::Report { report } => matches!(report, Report::Claims { .. }),
-        op => matches!(
-            op,
-            Op::Put { .. }
-                | Op::Swap { .. }
-                | Op::Update { .. }
-                | Op::Set { .. }
-                | Op::Get { .. }
-                | Op::End { .. }
-                | Op::Clock {}
-        ),
+    match profile(op).hedging {
+        Hedging::Never => false,
+        Hedging::Always if value_length(op) <= FRAME => true,
+        Hedging::Always | Hedging::WhileRecent => is_recent(),
     }
 }
 
@@ -209,16 +177,9 @@ pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
 /// The size of an observer's value in bytes, or 0 if it is so small that the limit on requests is enough.
 /// Renewals never count.
 pub(super) fn upload_size(origin: Origin, op: &Op) -> u32 {
-    let length = match (origin, op) {
-        (Origin::Observer(..), Op::Put { entry, .. }) => entry.value.cbor().len(),
-        (
-            Origin::Observer(..),
-            Op::Swap { id, value: Some(value), .. }
-            | Op::Update { id, value, .. }
-            | Op::Set { id, value, .. },
-        ) if !id.is_in(SESSIONS) => value.cbor().len(),
-        _ => 0,
-    };
+    let counts =
+        matches!(origin, Origin::Observer(..)) && !op.as_swap().is_some_and(|swap| swap.id.is_in(SESSIONS));
+    let length = if counts { value_length(op) } else { 0 };
     if length > 1 << 10 { length as u32 } else { 0 }
 }
 
