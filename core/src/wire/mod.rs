@@ -3,6 +3,7 @@
 //! A frame is one CBOR array of messages; a message is an array of its number and its fields.
 
 mod announcement;
+mod beat;
 mod failure;
 mod flags;
 mod frame;
@@ -12,13 +13,16 @@ mod kinds;
 mod listing_token;
 mod message;
 mod op;
+mod position;
 mod report;
 mod reservation;
+mod signal;
 mod swap_request;
 mod table;
 pub(crate) mod versions;
 
 pub(crate) use announcement::Announcement;
+pub(crate) use beat::{Beat, EchoId};
 pub(crate) use flags::{Asked, Asking, Flags, Horizons, Subject};
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
@@ -29,8 +33,10 @@ pub use items::{
 pub(crate) use listing_token::{Cutoff, ListingToken};
 pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
+pub(crate) use position::Position;
 pub use report::Report;
 pub use reservation::Reservation;
+pub(crate) use signal::Signal;
 pub(crate) use swap_request::{SwapKind, SwapRequest};
 pub(crate) use table::{Departure, Source, group, outside};
 

@@ -261,13 +261,6 @@ impl Cursor {
     /// A cursor that no seat can continue.
     pub(crate) const UNKNOWN: Self =
         Self { incarnation: Incarnation { node: NodeId([0; 16]), boot: 0 }, number: u64::MAX };
-
-    /// The bit of `boot` that a seat sets if it synced before it started the listing.
-    pub(crate) const SYNCED: u64 = 1 << 47;
-
-    pub(crate) fn is_synced(self) -> bool {
-        self.incarnation.boot & Self::SYNCED != 0
-    }
 }
 
 wire_enum!(Op, "an operation" {

@@ -64,8 +64,3 @@ impl Op {
         }
     }
 }
-
-impl super::Outcome {
-    /// The answer "yes" to [`Op::Combine`](super::Op::Combine).
-    pub(crate) const MAY_COMBINE: Self = Self::Ended {};
-}

@@ -14,10 +14,8 @@ use crate::replica::registers::{Goal, Registers, Swap};
 use crate::replica::runtime::{Context, Event, Origin, Output, Timer};
 use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
-use crate::types::{
-    Bucket, CallId, Effect, Entry, Error, Generation, Key, KeyId, SessionId, first_perishable,
-};
-use crate::wire::{Message, Op, Outcome, Report, SwapKind, SwapRequest, Version};
+use crate::types::{Bucket, CallId, Effect, Entry, Error, Key, KeyId, SessionId, first_perishable};
+use crate::wire::{Message, Op, Outcome, Report, Signal, SwapKind, SwapRequest, Version};
 
 /// Observers' large values in flight may take half the quota, and at least this many bytes.
 const MIN_UPLOADS: u64 = 32 << 20;
@@ -111,7 +109,7 @@ impl Requests {
             // A repeated frame would pass for a first try, although the original may have won or been refused.
             if self.last_swap.get(&link).is_some_and(|last| number <= *last) && cx.rules.retries_are_marked()
             {
-                return respond(cx, origin, Outcome::Moved { generation: Generation(0) });
+                return respond(cx, origin, Signal::SendAgain.into());
             }
             self.last_swap.insert(link, number);
         }
@@ -119,7 +117,7 @@ impl Requests {
             && self.last_refused.get(&link).is_some_and(|last| number <= *last)
             && cx.rules.full_means_no_effect()
         {
-            return respond(cx, origin, Outcome::Moved { generation: Generation(0) });
+            return respond(cx, origin, Signal::SendAgain.into());
         }
         let upload = upload_size(origin, &op);
         if upload > 0 && self.uploads >= MIN_UPLOADS.max(registers.records().size.quota / 2) {

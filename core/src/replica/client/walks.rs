@@ -16,7 +16,7 @@ use crate::replica::peers::Electorate;
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, Event, Origin, Page, Slot};
 use crate::types::{Bucket, Incarnation, Key};
-use crate::wire::{Change, Cursor, ListingToken, Outcome};
+use crate::wire::{Change, Cursor, ListingToken, Outcome, Position};
 
 /// The work for watchers and listings after which a cycle does no more, in bytes sent.
 pub(super) const CYCLE_BUDGET: usize = 1 << 20;
@@ -60,8 +60,8 @@ struct Walk {
     prefix: String,
     stage: Stage,
     is_due: bool,
-    /// The last change that the watcher has seen, that is in `items`, or that does not concern it.
-    cursor: Cursor,
+    /// Its change is the last that the watcher has seen, that is in `items`, or that does not concern it.
+    position: Position,
     items: Vec<Change>,
     page: Page,
 }
@@ -69,6 +69,8 @@ struct Walk {
 #[derive(Clone)]
 enum Stage {
     Keys(Listing),
+    /// Another process has issued the watcher's cursor.
+    Foreign,
     /// The watcher may have seen later states than this seat has, so it starts again after this sync.
     Syncing(u64),
     /// The watcher gets a reply even if nothing has changed.
@@ -79,21 +81,15 @@ enum Stage {
     Confirming(u64),
 }
 
-/// The cursor before all changes. The top 16 bits of its `boot` count compaction's deletions, which distinguishes a
-/// cursor from before a deletion.
-fn first_cursor(cx: &Context, registers: &Registers, is_synced: bool) -> Cursor {
-    let own = cx.me.incarnation();
-    let boot = own.boot.wrapping_add(registers.sweep.deletions() << 48);
-    let boot = if is_synced { boot | Cursor::SYNCED } else { boot };
-    Cursor { incarnation: Incarnation { boot, ..own }, number: 0 }
+/// The position before all changes.
+fn first_position(registers: &Registers, is_synced: bool) -> Position {
+    Position { change: 0, deletions: registers.sweep.deletions(), is_synced }
 }
 
-/// Whether this incarnation has issued the cursor, and still has every later change that its watcher needs.
-fn is_usable(cx: &Context, registers: &Registers, cursor: Cursor) -> bool {
-    let (of, now) = (cursor.incarnation, first_cursor(cx, registers, cursor.is_synced()).incarnation);
-    let is_own = (of.node, of.boot << 16) == (now.node, now.boot << 16);
-    (of == now || is_own && cursor.number >= registers.sweep.deleted_upto())
-        && cursor.number <= registers.table.journal.last_change()
+/// Whether this seat still has every change after a position that its watcher needs.
+fn is_usable(registers: &Registers, position: Position) -> bool {
+    (position.deletions == registers.sweep.deletions() || position.change >= registers.sweep.deleted_upto())
+        && position.change <= registers.table.journal.last_change()
 }
 
 impl Walks {
@@ -106,7 +102,7 @@ impl Walks {
         prefix: String,
         start: Start,
     ) {
-        let first = first_cursor(cx, registers, false);
+        let first = first_position(registers, false);
         let range = if let Start::Range { keys, .. } = &start { Some(Box::new(keys.clone())) } else { None };
         let token = match start {
             Start::List { synced: Some(synced), .. } => ListingToken::from_wire(synced, cx.me.incarnation()),
@@ -118,7 +114,7 @@ impl Walks {
         };
         let mut syncing =
             |waits| Freshness::Syncing { request: self.syncs.request(cx), waits, since: cx.now };
-        let (stage, cursor) = match start {
+        let (stage, position) = match start {
             Start::Keys(after) => listing(after, Freshness::Local),
             Start::List { after, synced: Some(_), .. }
                 if token.is_some() || !cx.rules.pages_sync_elsewhere() =>
@@ -128,14 +124,17 @@ impl Walks {
             Start::List { after, waits, .. } => listing(after, syncing(waits)),
             Start::Range { syncs, .. } => listing(None, if syncs { syncing(true) } else { Freshness::Local }),
             Start::Changes(None) => (Stage::Replying, first),
-            // Compaction may have deleted the rest of a listing since its last page.
-            Start::Changes(Some(cursor)) if cursor.number < registers.sweep.deleted_upto() => {
-                (Stage::Replying, cursor)
-            }
-            Start::Changes(Some(cursor)) => (Stage::Waiting(cx.now), cursor),
+            Start::Changes(Some(cursor)) => match Position::from_wire(cursor, cx.me.incarnation()) {
+                None => (Stage::Foreign, first),
+                // Compaction may have deleted the rest of a listing since its last page.
+                Some(position) if position.change < registers.sweep.deleted_upto() => {
+                    (Stage::Replying, position)
+                }
+                Some(position) => (Stage::Waiting(cx.now), position),
+            },
         };
         let (items, page) = (Vec::new(), Page::new(&cx.settings));
-        self.all.push(Walk { origin, bucket, prefix, stage, is_due: true, cursor, items, page });
+        self.all.push(Walk { origin, bucket, prefix, stage, is_due: true, position, items, page });
         self.has_due = true;
     }
 
@@ -182,7 +181,7 @@ impl Walks {
             };
             self.has_due |= walk.is_due;
             if !walk.is_due {
-                walk.cursor.number = registers.table.journal.last_change();
+                walk.position.change = registers.table.journal.last_change();
             }
         }
     }
@@ -265,10 +264,10 @@ impl Walk {
             }
             Stage::Syncing(request) if !syncs.is_done(*request) => return None,
             Stage::Syncing(_) => {
-                self.cursor = first_cursor(cx, registers, true);
+                self.position = first_position(registers, true);
                 (self.stage, self.items, self.page) = (Stage::Replying, Vec::new(), Page::new(&cx.settings));
             }
-            _ if !is_usable(cx, registers, self.cursor) => {
+            stage if matches!(stage, Stage::Foreign) || !is_usable(registers, self.position) => {
                 self.stage = Stage::Syncing(syncs.request(cx));
                 return None;
             }
@@ -280,12 +279,16 @@ impl Walk {
             return None;
         }
         *spent += self.page.used(&cx.settings);
-        Some(Outcome::Changes { cursor: self.cursor, items: take(&mut self.items), more })
+        Some(Outcome::Changes {
+            cursor: self.position.to_wire(cx.me.incarnation()),
+            items: take(&mut self.items),
+            more,
+        })
     }
 
     /// Returns whether more changes follow the page, or `None` if that takes another cycle.
     fn fill_page(&mut self, registers: &Registers, spent: &mut usize) -> Option<bool> {
-        for (visits, record) in registers.records().changed_after(self.cursor.number).enumerate() {
+        for (visits, record) in registers.records().changed_after(self.position.change).enumerate() {
             if visits == MAX_VISITS {
                 self.is_due = true;
                 return None;
@@ -303,9 +306,9 @@ impl Walk {
                     self.items.push(Change { key, generation, entry: entry.cloned() });
                 }
             }
-            self.cursor.number = record.last_change();
+            self.position.change = record.last_change();
         }
-        self.cursor.number = registers.table.journal.last_change();
+        self.position.change = registers.table.journal.last_change();
         Some(false)
     }
 }

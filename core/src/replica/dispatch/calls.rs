@@ -6,8 +6,8 @@ use crate::replica::Replica;
 use crate::replica::client::{self, Request, status};
 use crate::replica::liveness::Outgoing;
 use crate::replica::runtime::Origin;
-use crate::types::{CallId, Effect, Error, Generation, SESSIONS};
-use crate::wire::{Op, Outcome, Report};
+use crate::types::{CallId, Effect, Error, SESSIONS};
+use crate::wire::{Op, Outcome, Report, Signal};
 
 /// Whether a node with a store answers this itself, even before it can vote.
 fn is_about_node(op: &Op) -> bool {
@@ -88,7 +88,7 @@ impl Replica {
             return;
         }
         if let Op::Combine {} = request.op {
-            return client::respond(&mut self.cx, request.origin, Outcome::MAY_COMBINE);
+            return client::respond(&mut self.cx, request.origin, Signal::MayCombine.into());
         }
         let Some(request) = self.handle_mail(request) else { return };
         let (cx, origin) = (&mut self.cx, request.origin);
@@ -108,7 +108,7 @@ impl Replica {
                 && !(electorate.may_vote() && electorate.has_quorum())
                 && self.requests.has(origin)
             {
-                return client::respond(cx, origin, Outcome::Moved { generation: Generation(0) });
+                return client::respond(cx, origin, Signal::SendAgain.into());
             }
             if !client::is_local(&request.op) {
                 self.peers.send_catching_up(cx, &self.membership, link);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::replica::Replica;
 use crate::replica::runtime::Measured;
 use crate::types::Seat;
-use crate::wire::Message;
+use crate::wire::{EchoId, Message};
 
 impl Replica {
     /// Sends an echo if this node waits for anything. `period` is the interval of the timer that calls this.
@@ -20,7 +20,7 @@ impl Replica {
             || self.pause.is_active();
         let follows_up = cx.pace.follows_up(cx.now, is_waiting) && electorate.may_vote();
         let is_needed = is_linked && (is_waiting || follows_up) && cx.rules.timeouts_follow_pace();
-        let Some(number) = cx.pace.next_echo(cx.now, period, is_needed) else { return };
+        let Some(number) = cx.pace.next_echo(cx.now, period, is_needed).map(EchoId::to_wire) else { return };
         cx.outbox.send(links, &Message::Heartbeat { number, relay: Vec::new() });
         // Before the bootstrap and between rosters no peer replies, and this store's disk stands for theirs.
         if let Some(seat) = cx.me.seat {
@@ -28,7 +28,7 @@ impl Replica {
         }
     }
 
-    pub(super) fn record_echo(&mut self, number: u64, seat: Seat) {
+    pub(super) fn record_echo(&mut self, number: EchoId, seat: Seat) {
         let electorate = self.peers.electorate();
         let measured =
             if electorate.may_vote() { Measured::Quorum(electorate.quorum()) } else { Measured::FastestSeat };

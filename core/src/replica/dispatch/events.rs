@@ -7,26 +7,25 @@ use crate::replica::liveness::{expiry, extension};
 use crate::replica::peers::Overlap;
 use crate::replica::reconfig::bootstrap;
 use crate::replica::registers::Goal;
-use crate::replica::runtime::{Event, FIRST_ECHO, Origin, Output, Sender, Slot};
+use crate::replica::runtime::{Event, Origin, Output, Sender, Slot};
 use crate::transport::LinkId;
 use crate::types::{
     Bootstrap, Entry, Error, Generation, Lease, Register, Retired, RetiringRoster, SessionId,
 };
-use crate::wire::{Claim, Hello, Message, Op};
+use crate::wire::{Beat, Claim, Hello, Message, Op};
 
 impl Replica {
     pub(super) fn handle_event(&mut self, mut event: Event) {
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         match event {
-            Event::ToSelf(Message::HeartbeatAck { number: number @ FIRST_ECHO.., seat, .. }) => {
-                self.record_echo(number, seat);
-            }
-            Event::ToSelf(Message::HeartbeatAck { number, seat, terms }) => {
-                self.sessions.handle_ack(cx, number, seat, terms);
-            }
+            Event::ToSelf(Message::HeartbeatAck { number, seat, terms }) => match Beat::from_wire(number) {
+                Beat::Echo(echo) => self.record_echo(echo, seat),
+                Beat::Sessions(number) => self.sessions.handle_ack(cx, number, seat, terms),
+            },
             Event::ToSelf(Message::Heartbeat { number, .. }) => self.acknowledge_own(number),
-            Event::ToSelf(Message::State { epoch, votes, .. }) => self.transfer.persisted(cx, epoch, votes),
-            Event::ToSelf(Message::Copied { conflict }) => self.peers.resign(cx, &self.membership, conflict),
+            Event::Sealed(epoch) => self.transfer.persisted(cx, epoch, false),
+            Event::VotesIn(epoch) => self.transfer.persisted(cx, epoch, true),
+            Event::Outranked(conflict) => self.peers.resign(cx, &self.membership, conflict),
             Event::Copied => self.stop_as_copy(),
             Event::ToSelf(ref mut message) => {
                 if let Some(seat) = cx.me.seat {

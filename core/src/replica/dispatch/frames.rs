@@ -9,11 +9,11 @@ use crate::replica::client::{Request, Response};
 use crate::replica::liveness::extension;
 use crate::replica::peers::{GreetedAs, SeatAddresses};
 use crate::replica::reconfig::bootstrap;
-use crate::replica::runtime::{Event, FIRST_ECHO, Origin, PartHeader, Sender};
+use crate::replica::runtime::{Event, Origin, PartHeader, Sender};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Error, Seat};
 use crate::wire::versions::{HAS_HELLO, versions_differ};
-use crate::wire::{Hello, Message, Messages, Outcome, PROTOCOL, Source, outside, protocol_of};
+use crate::wire::{Beat, Hello, Message, Messages, Outcome, PROTOCOL, Source, Terms, outside, protocol_of};
 
 impl Replica {
     /// Decodes and handles one message at a time, so that a frame takes no more memory than its largest message.
@@ -142,14 +142,8 @@ impl Replica {
                 let granted = extension::grant(cx, electorate, &mut self.registers, peer.incarnation, number);
                 self.detector.handle_heartbeat(cx, electorate, link, granted, &relay);
             }
-            Message::HeartbeatAck { number: number @ FIRST_ECHO.., seat, .. } => {
-                self.record_echo(number, seat)
-            }
             Message::HeartbeatAck { number, seat, terms } => {
-                if self.peers.is_trusted_seat(cx, &self.membership, link) {
-                    self.sessions.record_route(cx, self.peers.electorate(), link, number, seat);
-                    self.sessions.handle_ack(cx, number, seat, terms);
-                }
+                self.handle_ack(link, Beat::from_wire(number), seat, terms)
             }
             Message::Ping { number, learned } => {
                 self.send_pong(link, number);
@@ -194,6 +188,18 @@ impl Replica {
             #[cfg(not(feature = "rooms"))]
             Message::CopyAge { .. } => {}
             outside!(peer) => misrouted(),
+        }
+    }
+
+    fn handle_ack(&mut self, link: LinkId, beat: Beat, seat: Seat, terms: Terms) {
+        let cx = &mut self.cx;
+        match beat {
+            Beat::Echo(echo) => self.record_echo(echo, seat),
+            Beat::Sessions(number) if self.peers.is_trusted_seat(cx, &self.membership, link) => {
+                self.sessions.record_route(cx, self.peers.electorate(), link, number, seat);
+                self.sessions.handle_ack(cx, number, seat, terms);
+            }
+            Beat::Sessions(_) => {}
         }
     }
 

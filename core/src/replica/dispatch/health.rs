@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use crate::replica::Replica;
 use crate::replica::client::{self, Request};
+use crate::replica::runtime::Event;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Error, Health};
-use crate::wire::{Claim, DigestPage, Message, Op, Outcome, Report};
+use crate::wire::{Claim, DigestPage, Op, Outcome, Report};
 
 /// The limit, in bytes, of the rows that wait for a stalled disk. Only a batch frees those of erased keys.
 const MAX_UNWRITTEN: usize = 32 << 20;
@@ -24,10 +25,15 @@ impl Replica {
         self.stall.tick(self.cx.now);
         let (held, attempts) = (self.cx.outbox.waiting_to_self(), &self.registers.attempts);
         let is_full = self.stall.is_stalled() && held.len() > MAX_HELD;
-        held.retain(|message| match message.replies_to() {
-            // A proposer never asks its own acceptor again, and a state transfer never its own store.
-            Some(query) => attempts.queried(query.number).is_some(),
-            None => !is_full || matches!(message, Message::State { .. }),
+        held.retain(|event| match event {
+            Event::ToSelf(message) => match message.replies_to() {
+                // A proposer never asks its own acceptor again.
+                Some(query) => attempts.queried(query.number).is_some(),
+                None => !is_full,
+            },
+            // Nor does a state transfer ask its own store again.
+            Event::Sealed(_) | Event::VotesIn(_) => true,
+            _ => !is_full,
         });
         let table = &self.registers.table;
         if self.stall.is_stalled()

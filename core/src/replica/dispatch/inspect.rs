@@ -165,6 +165,9 @@ impl Replica {
             .outbox
             .held_for_self()
             .iter()
+            .filter_map(|event| {
+                if let crate::replica::runtime::Event::ToSelf(held) = event { Some(held) } else { None }
+            })
             .filter(|held| held.replies_to().is_some() || matches!(held, crate::wire::Message::Voted { .. }))
             .cloned()
             .collect()

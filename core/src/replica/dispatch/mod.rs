@@ -59,7 +59,6 @@ use super::peers::NewLink;
 use super::reconfig::TransferHandler;
 use super::runtime::{Event, Input, Origin};
 use crate::types::Error;
-use crate::wire::Message;
 
 /// A handler has got another handler's message. A release build drops it, which is as safe as its loss.
 #[track_caller]
@@ -132,10 +131,10 @@ impl Replica {
         }
     }
 
-    /// Queues this seat's replies to itself, which are now durable and count like those of other seats.
-    pub(super) fn deliver_to_self(&mut self, messages: Vec<Message>) {
+    /// Queues the events that have waited for a batch. This seat's own replies now count like those of other seats.
+    pub(super) fn deliver_to_self(&mut self, events: Vec<Event>) {
         if self.stopped.is_none() {
-            self.cx.events.extend(messages.into_iter().map(Event::ToSelf));
+            self.cx.events.extend(events);
         }
     }
 

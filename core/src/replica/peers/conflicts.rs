@@ -44,7 +44,7 @@ pub(crate) fn copy_advice(seat: Seat, has_voted: bool) -> String {
 /// Makes this node [resign](Peers::resign) after the next batch. If its store was not copied but taken over, as happens
 /// between tabs, that batch fails first.
 pub(super) fn give_way(cx: &mut Context, me: Run, rival: Run, stops_both: bool) {
-    cx.outbox.waiting_to_self().push(Message::Copied { conflict: Conflict { run: me, rival, stops_both } });
+    cx.outbox.hold(Event::Outranked(Conflict { run: me, rival, stops_both }));
 }
 
 impl Peers {

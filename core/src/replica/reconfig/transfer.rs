@@ -18,7 +18,7 @@ use tracing::info;
 use crate::replica::durability::{CatchUp, Store};
 use crate::replica::peers::{Membership, Peers};
 use crate::replica::registers::Registers;
-use crate::replica::runtime::{Context, Identity};
+use crate::replica::runtime::{Context, Event, Identity};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Epoch, Register, Roster, Seats};
@@ -253,7 +253,7 @@ impl TransferHandler<'_> {
         let epoch = self.membership.epoch();
         debug_assert!(epoch > self.transfer.epoch, "the epoch only rises");
         *self.transfer = StateTransfer::new(epoch);
-        send_to_self(self.cx, epoch, false);
+        emit_when_durable(self.cx, Event::Sealed(epoch));
         self.offer(&self.peers.seat_links());
         self.transfer.request_states(self.cx, self.membership, self.peers);
     }
@@ -262,7 +262,7 @@ impl TransferHandler<'_> {
     pub(crate) fn finish(&mut self) {
         info!(epoch = self.membership.epoch().0, "this seat votes under the latest roster");
         self.transfer.transfers.clear();
-        send_to_self(self.cx, self.membership.epoch(), true);
+        emit_when_durable(self.cx, Event::VotesIn(self.membership.epoch()));
         self.offer(&self.peers.seat_links());
     }
 
@@ -302,10 +302,12 @@ impl TransferHandler<'_> {
     }
 }
 
-/// Notifies this node, once it is durable, that its store has learned an epoch and whether it votes in it.
-fn send_to_self(cx: &mut Context, epoch: Epoch, votes: bool) {
-    let (number, part, more, learned) = (0, 0, false, 0);
-    cx.send_to_self(Message::State { number, part, more, epoch, votes, learned, undecided: Vec::new() });
+fn emit_when_durable(cx: &mut Context, event: Event) {
+    match cx.rules.durable_before_accept() && cx.rules.persist_before_answer() && cx.rules.seal_before_state()
+    {
+        true => cx.outbox.hold(event),
+        false => cx.emit(event),
+    }
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use super::ids::{Origin, Slot};
+use super::event::Event;
 use super::outbox::Outbox;
 use super::pace::Pace;
 use super::probes::Probes;
@@ -16,10 +16,9 @@ use crate::rules::Rules;
 use crate::settings::{Settings, millis};
 use crate::transport::LinkId;
 use crate::types::{
-    Counters, Entry, Error, Generation, Incarnation, Lease, NodeId, Opening, RequestId, Round, Seat,
-    SessionId, StoreId, Value,
+    Counters, Entry, Incarnation, Lease, NodeId, Opening, RequestId, Round, Seat, StoreId, Value,
 };
-use crate::wire::{Claim, Hello, Message, Outcome};
+use crate::wire::{Claim, Message};
 
 /// This node's identity. It is constant while the node runs.
 #[derive(Clone, Debug)]
@@ -41,48 +40,6 @@ impl Identity {
     pub(crate) fn claim(&self) -> Option<Claim> {
         Some(Claim { seat: self.seat?, store: self.store, opening: self.opening })
     }
-}
-
-/// A notification from one component to others. It is dispatched before the next input.
-#[derive(Clone, Debug)]
-pub(crate) enum Event {
-    /// This seat sent a message to itself.
-    ToSelf(Message),
-    /// A request has finished.
-    Answer(Origin, Outcome),
-    /// An observer's request with this number still waits in a queue.
-    Held(LinkId, u64),
-    /// A client has requested a new backup.
-    BackupWanted(Origin),
-    /// A key's entry of that generation was learned.
-    Learned(Slot, Generation),
-    /// This store has caught up with a peer for the first time on this link.
-    CaughtUp(LinkId),
-    /// An entry with these leases was accepted here.
-    Accepted(Vec<Lease>),
-    /// A link is down or was closed. Carries the peer's Hello, if there was one, and the start of its silence.
-    LinkLost(LinkId, Option<Hello>, Duration),
-    /// A peer's Hello was accepted.
-    Linked(LinkId, Hello),
-    /// A seat may lack the roster.
-    PeerLacksRoster(LinkId),
-    /// A node is known to have terminated.
-    Left(Incarnation),
-    /// Links or the roster have changed.
-    ElectorateChanged,
-    /// The cluster does not accept this node: every reachable seat has refused it, its store was removed, or a newer
-    /// release takes over.
-    Refused(Error),
-    /// This seat has to stop, because another process runs on a copy of its store.
-    Copied,
-    /// A session of this node has ended.
-    SessionEnded(u64),
-    /// A session of this node was opened.
-    SessionOpened(SessionId),
-    /// A session of this node is no longer in use, and must be ended.
-    SessionClosed(SessionId),
-    /// Likewise for any other lease.
-    Unused(Lease),
 }
 
 /// See the [module](self).
@@ -138,7 +95,7 @@ impl Context {
     /// state is durable.
     pub(crate) fn send_to_self(&mut self, message: Message) {
         if self.rules.durable_before_accept() && self.outbox.needs_durability(&message) {
-            self.outbox.hold(message);
+            self.outbox.hold(Event::ToSelf(message));
         } else {
             self.emit(Event::ToSelf(message));
         }
@@ -262,7 +219,7 @@ impl Context {
     /// Takes the messages sent so far, as if all state were durable.
     pub(crate) fn take_sent(&mut self) -> Vec<(LinkId, Message)> {
         let to_self = self.outbox.flush();
-        self.events.extend(to_self.into_iter().map(Event::ToSelf));
+        self.events.extend(to_self);
         self.take_outputs()
     }
 

@@ -2,6 +2,7 @@
 
 mod context;
 mod distance;
+mod event;
 mod frames;
 mod ids;
 mod io;
@@ -14,13 +15,14 @@ mod probes;
 mod sender;
 mod timers;
 
-pub(crate) use context::{Context, Event, Identity, own_session};
+pub(crate) use context::{Context, Identity, own_session};
+pub(crate) use event::Event;
 pub(crate) use ids::{Origin, Slot};
 pub(crate) use io::Liveness;
 pub use io::{Input, Output, Setup};
 pub(crate) use lists::take_list;
 pub(crate) use outbox::{FRAME, LONG_MESSAGE, MAX_WAITING, Outbox, slow_link_time};
-pub(crate) use pace::{FIRST_ECHO, Measured, Pace};
+pub(crate) use pace::{Measured, Pace};
 #[cfg(all(test, not(target_family = "wasm")))]
 pub(crate) use page::PAGE_BYTES;
 pub(crate) use page::{Page, leases_per_query};

@@ -13,6 +13,7 @@ use std::hash::{Hash, Hasher};
 use std::mem;
 use std::time::Duration;
 
+use super::event::Event;
 use super::frames::{Frames, HEAD};
 use super::io::Output;
 use super::lists::take_list;
@@ -65,7 +66,7 @@ pub(crate) struct Outbox {
     in_progress: Option<Held>,
     /// Messages to peers that wait for the next batch.
     awaiting_batch: Frames,
-    waiting_to_self: Vec<Message>,
+    waiting_to_self: Vec<Event>,
     /// The encoding buffer, reused for each message.
     scratch: Writer,
     /// The number of messages sent in parts so far, which also identifies the latest one.
@@ -78,7 +79,7 @@ pub(crate) struct Outbox {
 #[derive(Clone, Default)]
 struct Held {
     frames: VecDeque<Output>,
-    to_self: Vec<Message>,
+    to_self: Vec<Event>,
 }
 
 impl Outbox {
@@ -189,16 +190,15 @@ impl Outbox {
         }
     }
 
-    /// Holds a message from this seat to itself until the state behind it is durable.
-    pub(crate) fn hold(&mut self, message: Message) {
-        debug_assert!(self.needs_durability(&message));
+    /// Holds an event until the next batch is durable.
+    pub(crate) fn hold(&mut self, event: Event) {
         // A promise to itself has no effect until a proposal follows.
-        self.has_voted |= matches!(message, Message::Accepted { .. });
-        self.waiting_to_self.push(message);
+        self.has_voted |= matches!(event, Event::ToSelf(Message::Accepted { .. }));
+        self.waiting_to_self.push(event);
     }
 
-    /// This seat's messages to itself that wait for the next batch.
-    pub(crate) fn waiting_to_self(&mut self) -> &mut Vec<Message> {
+    /// The events that wait for the next batch.
+    pub(crate) fn waiting_to_self(&mut self) -> &mut Vec<Event> {
         &mut self.waiting_to_self
     }
 
@@ -270,8 +270,8 @@ impl Outbox {
         self.in_progress = Some(Held { frames, to_self: take_list(&mut self.waiting_to_self) });
     }
 
-    /// Releases the messages that waited for the batch, which is now durable. Returns those from this seat to itself.
-    pub(crate) fn persisted(&mut self) -> Vec<Message> {
+    /// Releases the messages that waited for the batch, which is now durable. Returns the held events.
+    pub(crate) fn persisted(&mut self) -> Vec<Event> {
         self.open = true;
         let held = self.in_progress.take().unwrap_or_default();
         self.outputs.extend(held.frames);
@@ -289,8 +289,8 @@ impl Outbox {
     }
 
     /// Like [`flush_free`](Self::flush_free), but also releases the held messages if no batch is in progress, because
-    /// their state is then durable. Returns those from this seat to itself.
-    pub(crate) fn flush(&mut self) -> Vec<Message> {
+    /// their state is then durable. Returns the held events.
+    pub(crate) fn flush(&mut self) -> Vec<Event> {
         self.flush_free();
         if !self.open || self.in_progress.is_some() {
             return Vec::new();
@@ -299,9 +299,9 @@ impl Outbox {
         mem::take(&mut self.waiting_to_self)
     }
 
-    /// This seat's messages to itself that wait for the batch in progress.
+    /// The events that wait for the batch in progress.
     #[cfg(feature = "broken-rules")]
-    pub(crate) fn held_for_self(&self) -> &[Message] {
+    pub(crate) fn held_for_self(&self) -> &[Event] {
         self.in_progress.as_ref().map_or(&[], |held| &held.to_self)
     }
 
@@ -316,12 +316,20 @@ impl Outbox {
                     (link, frame).hash(hasher);
                 }
             }
-            held.to_self.iter().for_each(|message| encode(message).hash(hasher));
+            held.to_self.iter().for_each(|event| digest_held(event, hasher));
         }
-        self.waiting_to_self.iter().for_each(|message| encode(message).hash(hasher));
+        self.waiting_to_self.iter().for_each(|event| digest_held(event, hasher));
     }
 
     pub(crate) fn next(&mut self) -> Option<Output> {
         self.outputs.pop_front()
+    }
+}
+
+/// Models have no seals and no copies, so their held events are messages.
+fn digest_held(event: &Event, hasher: &mut impl Hasher) {
+    match event {
+        Event::ToSelf(message) => encode(message).hash(hasher),
+        other => mem::discriminant(other).hash(hasher),
     }
 }

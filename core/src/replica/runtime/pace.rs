@@ -20,9 +20,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::types::{Seat, Seats};
-
-/// Heartbeats with this number or a higher one are echoes.
-pub(crate) const FIRST_ECHO: u64 = 1 << 62;
+use crate::wire::EchoId;
 
 /// The shortest time from one echo to the next.
 const MIN_INTERVAL: Duration = Duration::from_millis(200);
@@ -47,8 +45,7 @@ const STALLED_AFTER: Duration = Duration::from_secs(5);
 pub(crate) struct Pace {
     /// The echoes since the last one that enough seats have answered, oldest first.
     pending: VecDeque<Echo>,
-    /// The number of echoes sent.
-    count: u64,
+    last: EchoId,
     /// When the last echo was sent, or found to be unnecessary.
     checked: Duration,
     /// The longest recent reply time. An echo that finds the disks idle is faster than a vote would be.
@@ -72,7 +69,7 @@ pub(crate) enum Measured {
 
 #[derive(Clone)]
 struct Echo {
-    number: u64,
+    number: EchoId,
     /// When it should have been sent. A node whose timers are late has unread replies too.
     due: Duration,
     sent: Duration,
@@ -101,7 +98,7 @@ impl Pace {
     }
 
     /// Returns the number of an echo to send, if one is needed. Call this at least once per `period`.
-    pub(crate) fn next_echo(&mut self, now: Duration, period: Duration, is_waiting: bool) -> Option<u64> {
+    pub(crate) fn next_echo(&mut self, now: Duration, period: Duration, is_waiting: bool) -> Option<EchoId> {
         if now < self.checked.saturating_add(MIN_INTERVAL) {
             return None;
         }
@@ -120,8 +117,8 @@ impl Pace {
         if self.pending.len() == MAX_PENDING {
             self.pending.pop_front();
         }
-        self.count += 1;
-        let number = FIRST_ECHO + self.count;
+        let number = self.last.next();
+        self.last = number;
         self.pending.push_back(Echo { number, due, sent: now, seats: Seats::default() });
         Some(number)
     }
@@ -132,7 +129,7 @@ impl Pace {
     }
 
     /// Records a seat's acknowledgement.
-    pub(crate) fn record(&mut self, now: Duration, number: u64, seat: Seat, measured: Measured) {
+    pub(crate) fn record(&mut self, now: Duration, number: EchoId, seat: Seat, measured: Measured) {
         let Some(index) = self.pending.iter().position(|echo| echo.number == number) else { return };
         let echo = &mut self.pending[index];
         echo.seats.insert(seat);
@@ -159,11 +156,11 @@ mod tests {
         Duration::from_millis(time)
     }
 
-    fn send(pace: &mut Pace, at: u64) -> u64 {
+    fn send(pace: &mut Pace, at: u64) -> EchoId {
         pace.next_echo(ms(at), ms(250), true).unwrap()
     }
 
-    fn answer(pace: &mut Pace, at: u64, number: u64, seats: u8) {
+    fn answer(pace: &mut Pace, at: u64, number: EchoId, seats: u8) {
         Seat::all(seats).for_each(|seat| pace.record(ms(at), number, seat, Measured::Quorum(2)));
     }
 

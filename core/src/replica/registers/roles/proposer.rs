@@ -21,8 +21,8 @@ use crate::replica::registers::in_flight::tally::SharedVotes;
 use crate::replica::registers::stored::table::{KeyRecord, Records};
 use crate::replica::runtime::{Context, Event, Origin, Slot, leases_per_query};
 use crate::transport::LinkId;
-use crate::types::{Ballot, Bootstrap, Effect, Entry, Error, Lease, Register, Round};
-use crate::wire::{Asked, Message, Outcome};
+use crate::types::{Ballot, Bootstrap, Entry, Lease, Register, Round};
+use crate::wire::{Asked, Message, Outcome, Signal};
 
 /// See the [module](self).
 pub(crate) struct ProposerHandler<'a> {
@@ -149,14 +149,11 @@ impl ProposerHandler<'_> {
             Verdict::Full => {
                 let refused = attempt.pending.remove(index);
                 let may_win = refused.swap().is_some_and(|swap| swap.fate != Fate::Untried);
-                let error = match may_win && self.cx.rules.full_means_no_effect() {
-                    // The handle reports this as a timeout. Version 10 takes a real one to mean "never proposed".
-                    true => {
-                        Error::NoQuorum { connected: 0, quorum: 0, cluster_size: 0, effect: Effect::Unknown }
-                    }
-                    false => size.full(),
+                let outcome = match may_win && self.cx.rules.full_means_no_effect() {
+                    true => Signal::RefusedButMayWin.into(),
+                    false => Outcome::Failed { error: size.full() },
                 };
-                self.cx.emit(Event::Answer(refused.origin, Outcome::Failed { error }));
+                self.cx.emit(Event::Answer(refused.origin, outcome));
                 self.attempts.wake(slot);
                 return None;
             }

@@ -41,8 +41,8 @@ pub(crate) struct Sweep {
     found: Vec<Slot>,
     /// Changes up to this number may have been deleted.
     deleted_upto: u64,
-    /// How often `deleted_upto` has grown.
-    deletions: u64,
+    /// How often `deleted_upto` has grown, modulo 2¹⁶.
+    deletions: u16,
 }
 
 /// The result of one pass over all keys.
@@ -134,7 +134,7 @@ impl Sweep {
         }
         if deletes_changes && self.deleted_upto < self.keep_after {
             self.deleted_upto = self.keep_after;
-            self.deletions += 1;
+            self.deletions = self.deletions.wrapping_add(1);
         }
         if deletes_changes && rules.numbers_go_on() {
             writes.puts.push(Record { key: last_change_key(), value: encode(&table.journal.last_change()) });
@@ -155,7 +155,7 @@ impl Sweep {
         self.deleted_upto
     }
 
-    pub(crate) fn deletions(&self) -> u64 {
+    pub(crate) fn deletions(&self) -> u16 {
         self.deletions
     }
 }
