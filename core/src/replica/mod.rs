@@ -37,6 +37,7 @@
 //! | `policy` | Queues, routes, timeouts and the quota. It advises `registers`, and cannot vote, decide or answer |
 //! | `peers` | Links, greetings, membership, and which seats currently count |
 //! | `runtime` | The `Context`, inputs and outputs, the outbox, timers |
+//! | `time` | Time constants, and estimates of how long other seats take |
 
 mod client;
 mod dispatch;
@@ -48,6 +49,7 @@ mod policy;
 mod reconfig;
 mod registers;
 mod runtime;
+mod time;
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -71,9 +73,10 @@ use maintenance::{Backups, Compaction, Pause};
 use peers::{Membership, Peers};
 use reconfig::{Bootstrapper, Snapshots, Spare, StateTransfer};
 use registers::{Registers, rosters};
-use runtime::{Context, Event, Outbox, Pace, Probes};
+use runtime::{Context, Event, Outbox};
 pub use runtime::{Input, Output, Setup};
 pub(crate) use runtime::{Liveness, Timer, Timers};
+use time::{Pace, Probes};
 
 /// The random stream of the nonce that identifies this process. The replica uses stream 0, and its handle stream 1.
 const NONCE_STREAM: u64 = 2;

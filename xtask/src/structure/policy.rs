@@ -18,6 +18,7 @@ const TUNING: &[&str] = &[
     "cx.postponed",
     "cx.jitter",
     "Duration::from",
+    "replica::time",
     "settings.backoff",
     "settings.finish_after",
     "settings.forward_timeout",

@@ -10,15 +10,13 @@ use tracing::{info, warn};
 use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, Origin};
+use crate::replica::time::constants::clock::TOLERANCE;
 use crate::settings::millis;
 use crate::sorted::Gather;
 use crate::timer::Moment;
 use crate::transport::LinkId;
 use crate::types::{Counters, Seat};
 use crate::wire::Message;
-
-/// The most by which a peer's clock may be ahead, for all that a reading shows, and still count as equal.
-const TOLERANCE: Duration = Duration::from_secs(1);
 
 /// Readings of the linked voters' wall clocks, which are refreshed with each ping.
 #[derive(Clone, Default)]

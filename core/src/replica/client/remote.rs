@@ -19,6 +19,7 @@ use super::routing::{
 use super::window::Window;
 use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, Event, Origin, Output, Timer, own_session};
+use crate::replica::time::constants::remote::{MAX_HEAD_START, SPREAD, WATCH_DELAY};
 use crate::settings::millis;
 use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
@@ -30,12 +31,6 @@ const FIRST_INTERNAL: u64 = 1 << 63;
 
 /// Combined with a session's number, the ID of the internal call that watches for its end.
 const SESSION_WATCHES: u64 = 3 << 62;
-
-/// How long that watch is delayed. A lock that is released sooner then costs two requests instead of three.
-const WATCH_DELAY: Duration = Duration::from_millis(20);
-
-/// The time over which repeated timeouts are spread. A burst that overflowed a queue would otherwise do so each time.
-const SPREAD_MS: u64 = 256;
 
 /// See the [module](self).
 #[derive(Clone)]
@@ -201,11 +196,11 @@ impl Remote {
             timeout = timeout.min(left / 2);
         }
         if call.timeouts > 0 {
-            timeout += Duration::from_millis(number % SPREAD_MS);
+            timeout += Duration::from_millis(number % millis(SPREAD));
         }
         cx.timers.set(cx.after(timeout), Timer::TryAnotherSeat(id));
         // The seat times out slightly before this node does, so that it can report the reason.
-        let patience = left.map(|left| left.saturating_sub((left / 10).min(Duration::from_millis(200))));
+        let patience = left.map(|left| left.saturating_sub((left / 10).min(MAX_HEAD_START)));
         let patience = patience.map(millis);
         let mut op = call.next_try(cx);
         call.unbind_if_outrun(&mut op);

@@ -5,21 +5,12 @@ use std::time::Duration;
 use super::profile::{Hedging, Needs, Start, profile};
 use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, FRAME, Origin, slow_link_time};
+use crate::replica::time::constants::routing::{
+    MAX_GROWTH, SEAT_TIMEOUT, SETTLED_AFTER, WAIT_TIMEOUT, WATCH_TIMEOUT,
+};
 use crate::transport::LinkId;
 use crate::types::{CallId, Error, NodeId, SESSIONS};
 use crate::wire::{Op, Outcome, Report};
-
-/// The timeout of the first seat. It doubles with each seat that times out, but by at most [`MAX_GROWTH`] on average:
-/// the reply of an abandoned seat is discarded, so in a slow cluster any fixed timeout could expire every time.
-const SEAT_TIMEOUT: Duration = Duration::from_secs(2);
-const MAX_GROWTH: Duration = Duration::from_secs(7);
-
-/// The timeouts of requests that wait by design. They are finite because the seat may be cut off from the others.
-const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
-const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The age from which a request has too much to lose by hedging: its place in a queue, or a partly sent value.
-const SETTLED_AFTER: Duration = Duration::from_secs(1);
 
 /// How long to wait for a seat before trying another, when `timeouts` seats have already timed out.
 pub(super) fn seat_timeout(op: &Op, timeouts: u32) -> Duration {

@@ -11,15 +11,13 @@ use crate::paxos::QueryId;
 use crate::replica::peers::{Counted, Electorate, Poll};
 use crate::replica::registers::{Cut, Table};
 use crate::replica::runtime::{Context, Event, Origin};
+use crate::replica::time::constants::scans::MAX_RESEND_INTERVAL;
 use crate::sorted::{Gather, Map, Set};
 use crate::types::{Epoch, KeyId, Lease, Seat, SessionId};
 use crate::wire::{Message, Outcome};
 
 /// The number of keys in a full reply.
 const PAGE: usize = 16;
-
-/// The longest interval between two copies of a query. Replies to earlier copies still count.
-const MAX_RESEND_INTERVAL: Duration = Duration::from_secs(8);
 
 /// The scans in progress, by the numbers of their queries.
 #[derive(Clone, Default)]

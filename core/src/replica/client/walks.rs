@@ -15,6 +15,7 @@ use crate::replica::durability::{CatchUp, Syncs};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, Event, Origin, Page, Slot};
+use crate::replica::time::constants::walks::CONFIRM_AFTER;
 use crate::types::{Bucket, Incarnation, Key};
 use crate::wire::{Change, Cursor, ListingToken, Outcome, Position};
 
@@ -23,9 +24,6 @@ pub(super) const CYCLE_BUDGET: usize = 1 << 20;
 
 /// What visiting a key or a watcher counts as.
 pub(super) const VISIT: usize = CYCLE_BUDGET / MAX_VISITS;
-
-/// How long an observer's watch goes without a reply. After twice as long it would list all keys at another seat.
-const CONFIRM_AFTER: Duration = Duration::from_secs(5);
 
 /// See the [module](self).
 #[derive(Clone, Default)]

@@ -11,19 +11,15 @@
 //! In one cycle, a seat sends watchers of keys about 1 MiB. Prefix watches and listings get as much, or visit about
 //! 8,000 keys. The rest follows in later cycles, so votes never wait long.
 
-use std::time::Duration;
-
 use super::walks::{CYCLE_BUDGET, VISIT, Walks};
 use crate::replica::durability::CatchUp;
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Records, Registers};
 use crate::replica::runtime::{Context, Event, Origin, Slot, Timer};
+use crate::replica::time::constants::watches::NEXT_CYCLE;
 use crate::sorted::{Gather, Map, Set};
 use crate::types::{Entry, Incarnation, KeyId, Lease};
 use crate::wire::{Outcome, Version};
-
-/// The longest wait for a cycle, when the last one has left work over.
-const NEXT_CYCLE: Duration = Duration::from_millis(1);
 
 /// See the [module](self).
 #[derive(Clone, Default)]

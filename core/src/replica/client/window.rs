@@ -8,11 +8,9 @@
 
 use std::time::Duration;
 
+use crate::replica::time::constants::window::OVERDUE_AFTER;
 use crate::sorted::Set;
 use crate::types::CallId;
-
-/// The age from which a call needs a place in the window.
-const OVERDUE_AFTER: Duration = Duration::from_secs(2);
 
 const INITIAL: usize = 64;
 

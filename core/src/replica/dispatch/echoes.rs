@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::replica::Replica;
-use crate::replica::runtime::Measured;
+use crate::replica::time::Measured;
 use crate::types::Seat;
 use crate::wire::{EchoId, Message};
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::replica::Replica;
-use crate::replica::runtime::ProbeTask;
+use crate::replica::time::ProbeTask;
 use crate::settings::millis;
 use crate::transport::LinkId;
 use crate::wire::Message;

@@ -28,18 +28,13 @@ use tracing::{error, info};
 use crate::codec::encode;
 use crate::replica::registers::{Records, Table};
 use crate::replica::runtime::{Context, Page};
+use crate::replica::time::constants::digests::{PAUSE, REPEAT_AFTER};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Comparison, Entry, KeyId, Register, Roster, fnv_of};
 use crate::wire::{Claim, Digest, DigestPage, Message};
 
-/// The shortest pause between two pages in the background.
-const PAUSE: Duration = Duration::from_millis(200);
-
 /// The most digests in a page under load. Requests that wait behind a full page would be hedged.
 const PAGE_UNDER_LOAD: usize = 64;
-
-/// While keys differ, a new pass starts this long after the previous one has ended. They may have been erased since.
-const REPEAT_AFTER: Duration = Duration::from_secs(60);
 
 /// The limits of the list of differing keys, which must fit in a frame for all seats together.
 const MAX_LISTED: usize = 100;

@@ -8,15 +8,13 @@ use std::time::Duration;
 use crate::codec::{Malformed, decode, encode, wire_struct};
 use crate::replica::registers::Table;
 use crate::replica::runtime::{Context, Timer};
+use crate::replica::time::constants::retention::{STEP_INTERVAL, WHEN_SHORT};
 use crate::sorted::Gather;
 use crate::storage::Record;
 use crate::types::{Epoch, NONCES_LAST, StoreId};
 
 /// The most rows that one step visits. Requests wait while it runs.
 const STEP: usize = 512;
-
-/// The time between the steps of a pass.
-const STEP_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The shortest retention in a slow cluster, in replies of a quorum. A request may try every seat in that time.
 const MIN_PACES: u32 = 40;
@@ -65,9 +63,8 @@ impl Retention {
 
     /// Visits some more rows.
     pub(crate) fn step(&mut self, cx: &mut Context, table: &mut Table, voted_in: Epoch) {
-        // A store that is short of space keeps receipts only until a proxy would have resent a request.
         let is_short = table.records.size.free() < table.records.size.quota / 4;
-        let longest = if is_short { Duration::from_secs(120) } else { Duration::MAX };
+        let longest = if is_short { WHEN_SHORT } else { Duration::MAX };
         let (stored, retention) = (&mut self.stored, cx.settings.keep_names_for.min(longest));
         self.due = self.due.map(|due| due.min(cx.after(retention)));
         let age = Duration::from_millis(cx.unix_ms().saturating_sub(stored.marked_ms));

@@ -8,13 +8,8 @@ use std::time::Duration;
 
 use tracing::{error, info};
 
+use crate::replica::time::constants::stall::{MAX_ALLOWANCE, STALLED_AFTER};
 use crate::storage::Batch;
-
-/// How long a batch may take on a disk that has been fast.
-const STALLED_AFTER: Duration = Duration::from_secs(5);
-
-/// A slow disk gets twice the time of its previous write on top, up to this much: that write may itself have hung.
-const MAX_ALLOWANCE: Duration = Duration::from_secs(30);
 
 /// See the [module](self).
 #[derive(Clone, Default)]

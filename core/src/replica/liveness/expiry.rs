@@ -10,6 +10,7 @@ use crate::replica::durability::{TtlTimers, revision_of};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Goal, Records, Registers, Swap};
 use crate::replica::runtime::{Context, Origin};
+use crate::replica::time::constants::expiry::REVIEW_INTERVAL;
 use crate::settings::millis;
 use crate::sorted::Gather;
 use crate::types::{Entry, Lease, NodeId, RequestId, SessionId, SessionInfo, TTLS};
@@ -17,9 +18,6 @@ use crate::wire::TtlTimer;
 
 /// How many milliseconds longer other seats wait than the key's home seat, so that normally only one seat proposes.
 const STAGGER: u64 = 300;
-
-/// How often a review starts. It finds the sessions without a timer, such as those that have no state.
-const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The most sessions with attached keys that one check reviews, and the most timers that are pruned at once.
 const REVIEW_STEP: usize = 8_192;

@@ -9,18 +9,10 @@ use crate::replica::durability::catch_up::Progress;
 use crate::replica::peers::{Electorate, Peers, Poll};
 use crate::replica::registers::Records;
 use crate::replica::runtime::{Context, Timer};
+use crate::replica::time::constants::coordinator::{CATCH_UP_PER_KEY, EXTEND_EVERY, STRAGGLERS};
 use crate::transport::LinkId;
 use crate::types::{Seat, Seats};
 use crate::wire::Message;
-
-/// How long a drain waits for all nearby seats in a fast cluster, before a quorum is enough.
-const STRAGGLERS: Duration = Duration::from_millis(20);
-
-/// How often [`Step::Extend`] is sent.
-const EXTEND_EVERY: Duration = Duration::from_millis(250);
-
-/// How long a pause waits for seats to catch up, for each key. Under load, distant seats may need the pause for that.
-const CATCH_UP_PER_KEY: Duration = Duration::from_micros(100);
 
 /// The percentage of this seat's changes that a peer must have pulled even after that wait, if it pulls at all.
 const BULK: u32 = 90;

@@ -15,13 +15,14 @@ use crate::replica::durability::catch_up::Progress;
 use crate::replica::durability::{CatchUp, Store};
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, LONG_MESSAGE, Sender};
+use crate::replica::time::constants::pause::MAX_SILENCE;
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Epoch, NextRoster, SESSIONS, Seat};
 use crate::wire::Message;
 
 /// How long a seat waits for a silent coordinator. After that, no other pause starts for the same time.
 pub(super) fn max_pause(cx: &Context) -> Duration {
-    cx.paced(Duration::from_secs(1), 10)
+    cx.paced(MAX_SILENCE, 10)
 }
 
 /// The most proposals of other seats that are kept until a pause ends. Proposers resend the rest.

@@ -9,14 +9,13 @@ use std::time::Duration;
 use crate::replica::client;
 use crate::replica::registers::{Cut, Records};
 use crate::replica::runtime::{Context, Event, Origin, Page, Timer};
+use crate::replica::time::constants::readers::{IDLE_AFTER, NEXT_PAGE};
 use crate::types::{Error, KeyId};
 use crate::wire::Outcome;
 
 /// A further backup replaces the one that was read least recently.
 const MAX_READERS: usize = 8;
 
-/// A backup that is not read for this long is dropped if it is complete, or takes over [`MAX_IDLE_BYTES`].
-const IDLE_AFTER: Duration = Duration::from_secs(60);
 const MAX_IDLE_BYTES: usize = 4 << 20;
 
 /// Together, several backups may add half of the store's size to it, or this many bytes if that is more.
@@ -73,7 +72,7 @@ impl Reader {
             more = is_full || visited == MAX_VISITED;
             if more && keys.is_empty() {
                 self.pending = Some((origin, id.clone()));
-                return cx.timers.set(cx.after(Duration::from_millis(1)), Timer::ReadBackups);
+                return cx.timers.set(cx.after(NEXT_PAGE), Timer::ReadBackups);
             } else if more {
                 break;
             }

@@ -7,11 +7,10 @@
 //! A seat announces its addresses at every start, so a node that receives a new revision closes any link to that seat's
 //! previous run, and redials without backoff.
 
-use std::time::Duration;
-
 use super::Peers;
 use super::membership::Membership;
 use crate::replica::runtime::{Context, Output};
+use crate::replica::time::constants::addresses::DOUBT;
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Opening, StoreId};
@@ -25,9 +24,6 @@ const MAX_ADDRESS_LEN: usize = 512;
 
 /// The maximum number of stores whose addresses are kept. Several stores may claim a seat until it is held.
 const MAX_STORES: usize = 64;
-
-/// How long a meeting with another cluster is remembered. A refused address is dialled again well within this time.
-const DOUBT: Duration = Duration::from_secs(30);
 
 /// The latest announcement of each store, including this one.
 #[derive(Clone, Default)]

@@ -8,19 +8,11 @@ use super::membership::Membership;
 use super::{Link, Peers};
 use crate::codec::Quoted;
 use crate::replica::runtime::{Context, Event};
+use crate::replica::time::constants::greeting::{GREETING_GRACE, REFUSAL_GRACE, STARTUP_PERIOD};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Epoch, Error, StoreId};
 use crate::wire::versions::versions_differ;
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
-
-/// How long a refused node waits for a peer that accepts it, before it gives up.
-const REFUSAL_GRACE: Duration = Duration::from_secs(1);
-
-/// The same while a link waits for its peer's `Hello`, which may be slow.
-const GREETING_GRACE: Duration = Duration::from_secs(10);
-
-/// For this long after its start, a node takes a refusal as its own fault. Later, it blames the newcomer.
-const STARTUP_PERIOD: Duration = Duration::from_secs(3);
 
 /// The reason for refusing a peer.
 pub(super) struct Refusal {

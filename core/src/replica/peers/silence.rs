@@ -4,12 +4,9 @@ use std::time::Duration;
 
 use super::{Link, Membership, Peers};
 use crate::replica::runtime::Context;
+use crate::replica::time::constants::silence::{CROWDED_TIMEOUT, GROWTH_PERIOD};
 use crate::settings::{Settings, millis};
 use crate::transport::{CloseReason, LinkId};
-
-/// The time that a peer has for its `Hello` while there are more than `max_links` links. The places beyond that limit
-/// must free up quickly, because a seat needs one to introduce itself.
-const CROWDED_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The least timeout of an attested link, as a multiple of `peer_timeout`. Its peer is known to be alive, but one that
 /// stays unresponsive must not block the others.
@@ -17,9 +14,6 @@ const ATTESTED_TIMEOUT_FACTOR: u32 = 7;
 
 /// The most that a timeout is multiplied by.
 const MAX_FACTOR: u32 = 16;
-
-/// How long timeouts stay extended after they last grew.
-const GROWTH_PERIOD: Duration = Duration::from_secs(60);
 
 /// The factors by which timeouts have grown, because links were closed that may only have been slow. A link starts with
 /// those of its node, so several links that expire together count once.

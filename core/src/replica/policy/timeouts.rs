@@ -4,14 +4,10 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::replica::runtime::{Context, LONG_MESSAGE, slow_link_time};
+use crate::replica::time::constants::timeouts::URGENT_RETENTION;
 use crate::transport::LinkId;
 
-/// How long the remaining acceptors have, at least, once a quorum's replies are inconclusive.
-pub(crate) const STRAGGLERS: Duration = Duration::from_millis(5);
-
-/// How often an attempt that waits for an entry's end reads the key again, in case it has missed that end. It then
-/// also repeats its announcement.
-pub(crate) const RECHECK: Duration = Duration::from_secs(10);
+pub(crate) use crate::replica::time::constants::timeouts::{RECHECK, STRAGGLERS};
 
 /// The most extra periods that the proposer of a long value is given.
 const MAX_EXTENSIONS: usize = 30;
@@ -58,7 +54,7 @@ pub(crate) fn announcement_extensions(length: usize) -> usize {
 /// How long vacant keys are kept, and the interval between compactions. Deletions restart the listings of watches, so
 /// even an urgent one leaves time for those.
 pub(crate) fn retention(cx: &Context, keys: usize, is_urgent: bool) -> Duration {
-    let urgent = cx.paced(Duration::from_secs(1), 10).saturating_mul(2 + (keys / 10_000) as u32);
+    let urgent = cx.paced(URGENT_RETENTION, 10).saturating_mul(2 + (keys / 10_000) as u32);
     if is_urgent { urgent.min(cx.settings.keep_names_for) } else { cx.settings.keep_names_for }
 }
 

@@ -34,17 +34,11 @@ use tracing::{info, warn};
 use crate::replica::peers::{Membership, Peers};
 use crate::replica::registers::{Attempt, Records, Registers, Table, retain, rosters};
 use crate::replica::runtime::Context;
+use crate::replica::time::constants::bootstrap::{CONNECT_WAIT, NOTICE_AFTER};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Entry, Epoch, Register, Seat, Seated, Value};
 use crate::wire::{Hello, Message};
-
-/// How long a quorum waits for the other seats to connect, so that the bootstrap can list them all. A random delay of
-/// up to the same length is added.
-const CONNECT_WAIT: Duration = Duration::from_millis(500);
-
-/// How long a joiner runs without a cluster before it logs what it is waiting for.
-const NOTICE_AFTER: Duration = Duration::from_secs(10);
 
 /// Decides when to propose the bootstrap.
 #[derive(Clone, Default)]

@@ -9,13 +9,11 @@ use std::time::Duration;
 use crate::replica::peers::Membership;
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, Page};
+use crate::replica::time::constants::snapshots::IDLE_TIMEOUT;
 use crate::sorted::Map;
 use crate::transport::LinkId;
 use crate::types::Epoch;
 use crate::wire::{Message, Undecided};
-
-/// How long a snapshot is kept for a peer that answers pings and requests no further part.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// For each link, the snapshot whose last part has not been sent yet, and when its latest part was sent.
 #[derive(Clone, Default)]

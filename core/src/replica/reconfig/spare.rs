@@ -8,6 +8,7 @@ use tracing::info;
 use crate::replica::client::status;
 use crate::replica::peers::{Membership, Peers};
 use crate::replica::runtime::Context;
+use crate::replica::time::constants::spare::REPLACEMENT_TIMEOUT;
 use crate::settings::millis;
 use crate::types::{Entry, Epoch, Generation, NextRoster, RequestId, StoreId};
 use crate::wire::{Message, Op};
@@ -16,7 +17,7 @@ use crate::wire::{Message, Op};
 /// request, so that a slow cluster can meet it.
 fn request_timeout(cx: &Context, earlier: usize) -> Duration {
     let growth = u32::try_from(earlier).ok().filter(|_| cx.rules.timeouts_follow_pace()).unwrap_or(0);
-    cx.paced(Duration::from_secs(2).saturating_mul(growth.saturating_add(1)), 4)
+    cx.paced(REPLACEMENT_TIMEOUT.saturating_mul(growth.saturating_add(1)), 4)
 }
 
 /// The progress of a spare towards replacing the holder of its seat.

@@ -7,11 +7,10 @@ use std::time::Duration;
 
 use super::event::Event;
 use super::outbox::Outbox;
-use super::pace::Pace;
-use super::probes::Probes;
 use super::timers::Timers;
 use crate::paxos::QueryId;
 use crate::random::Random;
+use crate::replica::time::{Pace, Probes};
 use crate::rules::Rules;
 use crate::settings::{Settings, millis};
 use crate::transport::LinkId;

@@ -1,17 +1,14 @@
 //! What all components share: the [`Context`], and the types that they use to refer to one another's state.
 
 mod context;
-mod distance;
 mod event;
 mod frames;
 mod ids;
 mod io;
 mod lists;
 mod outbox;
-mod pace;
 mod page;
 mod parts;
-mod probes;
 mod sender;
 mod timers;
 
@@ -22,11 +19,9 @@ pub(crate) use io::Liveness;
 pub use io::{Input, Output, Setup};
 pub(crate) use lists::take_list;
 pub(crate) use outbox::{FRAME, LONG_MESSAGE, MAX_WAITING, Outbox, slow_link_time};
-pub(crate) use pace::{Measured, Pace};
 #[cfg(all(test, not(target_family = "wasm")))]
 pub(crate) use page::PAGE_BYTES;
 pub(crate) use page::{Page, leases_per_query};
 pub(crate) use parts::{PartHeader, Parts};
-pub(crate) use probes::{ProbeTask, Probes};
 pub(crate) use sender::Sender;
 pub(crate) use timers::{Timer, Timers};

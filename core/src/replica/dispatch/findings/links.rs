@@ -1,14 +1,10 @@
 //! The links between seats that are relayed or missing, and the nodes on which the quorum therefore depends.
 
-use std::time::Duration;
-
 use super::list;
 use crate::replica::Replica;
 use crate::replica::peers::Paths;
+use crate::replica::time::constants::links::SETTLING;
 use crate::types::{Finding, Seat, Severity};
-
-/// A seat that has been linked for less time may still be dialling the others.
-const SETTLING: Duration = Duration::from_secs(5);
 
 /// A seat that is up, and its links if it has reported them.
 #[derive(Clone, Copy)]

@@ -17,6 +17,7 @@ use std::time::Duration;
 use super::store::Store;
 use crate::replica::registers::{Records, Table};
 use crate::replica::runtime::{Context, Event, Page};
+use crate::replica::time::constants::catch_up::LOADED_FOR;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Register, StoreId};
@@ -28,7 +29,6 @@ const PULL_EVERY: usize = 512;
 
 /// After this many changes, a seat counts as under load for [`LOADED_FOR`].
 const LOADED_AFTER: u64 = 512;
-const LOADED_FOR: Duration = Duration::from_secs(2);
 
 /// See the [module](self).
 #[derive(Clone, Default)]

@@ -11,6 +11,7 @@ use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
 use crate::random::Random;
 use crate::replica::registers::{Journal, Registers, Row, Writes, last_change_key, rosters};
 use crate::replica::runtime::{Context, Identity};
+use crate::replica::time::constants::store::CURSOR_DELAY;
 use crate::rules::Rules;
 use crate::sorted::Map;
 use crate::storage::{Batch, Loaded, Record};
@@ -30,10 +31,6 @@ const STORE_ID: u8 = 0x50;
 
 /// The first byte of a session's encoded lease: the CBOR header of an array of four items.
 const SESSION_LEASE: u8 = 0x84;
-
-/// The extra delay of a write of catch-up cursors alone. They then join the next renewal of a lock with a TTL of 10 s.
-/// Durable Objects pay for each write.
-const CURSOR_DELAY: Duration = Duration::from_secs(5);
 
 /// The mark of a complete copy of unknown age. A higher one is the time at which the copy was current.
 #[cfg(feature = "rooms")]

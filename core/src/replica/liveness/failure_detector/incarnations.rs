@@ -7,12 +7,10 @@
 use std::time::Duration;
 
 use crate::replica::runtime::Context;
+use crate::replica::time::constants::incarnations::MIN_RETENTION;
 use crate::sorted::{Gather, Map};
 use crate::timer::earlier;
 use crate::types::{Incarnation, NodeId};
-
-/// The minimum time for which a silent incarnation without attached keys is remembered.
-const MIN_RETENTION: Duration = Duration::from_secs(60);
 
 /// How many pauses of this process can restart one silence. A starved seat may never run for a whole grace period.
 const MAX_PAUSES: usize = 8;

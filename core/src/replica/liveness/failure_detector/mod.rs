@@ -18,6 +18,7 @@ use crate::replica::client::Watches;
 use crate::replica::peers::{Electorate, Peers};
 use crate::replica::registers::{Records, Registers};
 use crate::replica::runtime::{Context, Event, Output, Timer};
+use crate::replica::time::constants::failure_detector::MIN_CHECK_INTERVAL;
 use crate::settings::millis;
 use crate::sorted::{Gather, Map, Set};
 use crate::transport::LinkId;
@@ -26,9 +27,6 @@ use crate::wire::{Message, Terms};
 
 use clocks::Clocks;
 use incarnations::Incarnations;
-
-/// Checks are brought forward to the end of a grace period. This limits their rate when many nodes fail.
-const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// One seat's suspicions, and its queries to confirm them.
 #[derive(Clone, Default)]

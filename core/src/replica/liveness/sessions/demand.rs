@@ -3,19 +3,11 @@
 use std::time::Duration;
 
 use crate::replica::liveness::extension::Level;
+use crate::replica::time::constants::demand::{HOLD, PROMPT, REPEATED_WITHIN};
 use crate::types::{Seat, Seats};
-
-/// A quorum that replies within this time needs no extension.
-const PROMPT: Duration = Duration::from_millis(250);
 
 /// A timeout covers this many reply times.
 const REPLIES: u32 = 3;
-
-/// A single stall is a fault. A second one within this time shows that the cluster is slow.
-const REPEATED_WITHIN: Duration = Duration::from_secs(60);
-
-/// How long a level outlasts its need. Slow disks delay only the heartbeats that meet a write.
-const HOLD: Duration = Duration::from_secs(600);
 
 /// Seats that have not granted a level within this many of its timeouts are not expected to.
 const DECIDED_WITHIN: u32 = 4;

@@ -18,6 +18,7 @@ use super::extension::{self, Level};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Records;
 use crate::replica::runtime::{Context, Event, Liveness, Output, Timer, own_session};
+use crate::replica::time::constants::sessions::LATE_ACK_RETENTION;
 use crate::sorted::{Gather, Map, Set};
 use crate::timer::Moment;
 use crate::transport::LinkId;
@@ -30,9 +31,6 @@ use schedule::Schedule;
 
 /// After this many late acknowledgements without a timely quorum, the node logs a warning.
 const WARN_AFTER: u32 = 20;
-
-/// For mutation tests only: how much longer than `suspend_after` heartbeats are kept.
-const LATE_ACK_RETENTION: Duration = Duration::from_secs(5);
 
 /// This node's sessions. They share one heartbeat, so they are suspended together.
 #[derive(Clone)]

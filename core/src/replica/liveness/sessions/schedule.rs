@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::Context;
+use crate::replica::time::constants::schedule::{IDLE_FOR, MAX_INTERVAL, NEW_FOR};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::Epoch;
@@ -13,16 +14,6 @@ const PER_TIMEOUT: u32 = 3;
 
 /// The same after the epoch has changed. A quorum of other seats may be much further away.
 const PER_TIMEOUT_IN_NEW_EPOCH: u32 = 10;
-
-/// How long an epoch counts as new: long enough for a distant quorum to grant an extension.
-const NEW_FOR: Duration = Duration::from_secs(5);
-
-/// Caps the interval. If `suspend_after` is long, as among tabs, an owner can then be busy for almost all of it without
-/// being suspended.
-const MAX_INTERVAL: Duration = Duration::from_secs(5);
-
-/// How long heartbeats outlast the last session, so that the next one opens without a round trip.
-const IDLE_FOR: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Default)]
 pub(super) struct Schedule {

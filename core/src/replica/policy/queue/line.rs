@@ -7,6 +7,7 @@ use super::rivals::Contender;
 use super::{KeyState, Queues, Request, SLACK, Standing, Wish, round_trips};
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, Origin};
+use crate::replica::time::constants::line::NOTICE_INTERVAL;
 use crate::settings::millis;
 use crate::transport::LinkId;
 use crate::types::{Generation, KeyVersion, RequestId, SwapId};
@@ -17,9 +18,6 @@ const MAX_MOVES: u8 = 2;
 
 /// The lowest bits of an arrival's time are its seat, so no two seats give out the same time.
 const SEAT_BITS: u32 = 8;
-
-/// How often observers are told that their requests are held. They leave a seat after four times as long.
-const NOTICE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// See the [module](self).
 #[derive(Clone, Default)]

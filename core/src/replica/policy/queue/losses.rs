@@ -6,25 +6,10 @@ use std::time::Duration;
 
 use super::round_trips;
 use crate::replica::runtime::Context;
+use crate::replica::time::constants::losses::{COMPUTE_WITHIN, DAY, KEEPALIVE, RETRY_WITHIN, UNCONFIRMED};
 use crate::sorted::Map;
 use crate::types::{KeyId, KeyVersion, SwapId};
 use crate::wire::{Arrival, SwapKind};
-
-/// A plain swap counts as a retry if it follows the loss within this time.
-const RETRY_WITHIN: Duration = Duration::from_secs(2);
-
-/// The limit for one that has not read the key again, and on its consecutive turns. A client that only swaps now and
-/// then must not make the others time out.
-const COMPUTE_WITHIN: Duration = Duration::from_secs(5);
-
-/// The same for the function of an update.
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-
-/// One slow try may be a hiccup, so it counts as at most this long until a second confirms it.
-const UNCONFIRMED: Duration = Duration::from_millis(250);
-
-/// The shortest turn after a keepalive. Clients send one each second.
-const KEEPALIVE: Duration = Duration::from_secs(3);
 
 /// After this many losses in a row, a broken link is the likely cause.
 const MAX_LOSSES: u8 = 3;

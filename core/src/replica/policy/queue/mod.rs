@@ -21,6 +21,7 @@ use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use crate::replica::runtime::{Context, Origin};
+use crate::replica::time::constants::queue::SLACK;
 use crate::transport::LinkId;
 use crate::types::{Entry, KeyId, KeyVersion, RequestId, SwapId};
 use crate::wire::{Arrival, SwapKind, Turn};
@@ -28,9 +29,6 @@ use crate::wire::{Arrival, SwapKind, Turn};
 pub(crate) use line::Line;
 use losses::{Losses, Tries};
 pub(crate) use rivals::{Occupancy, Rivals};
-
-/// The part of a turn that covers jitter.
-const SLACK: Duration = Duration::from_millis(20);
 
 /// The state that outlasts the requests for one key.
 #[derive(Clone, Default)]

@@ -6,22 +6,14 @@ use std::time::Duration;
 use super::KeyState;
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::Context;
+use crate::replica::time::constants::rivals::{MAX_TURN, RETENTION, SLOW_SEAT_MARGIN};
 use crate::sorted::Map;
 use crate::transport::LinkId;
 use crate::types::{KeyId, KeyVersion, Seat, SwapId};
 use crate::wire::{Announcement, Arrival, Reservation};
 
-/// An announcement that is not repeated lasts this long beyond its turn.
-const RETENTION: Duration = Duration::from_secs(30);
-
 /// The same in a slow cluster, in replies of a quorum.
 const RETENTION_PACES: u32 = 60;
-
-/// No announced turn counts as longer.
-const MAX_TURN: Duration = Duration::from_secs(2 * 24 * 60 * 60);
-
-/// A slow seat has probably failed. It still gets a short time, because jitter can make it count as slow for good.
-const SLOW_SEAT_MARGIN: Duration = Duration::from_millis(60);
 
 /// What a place has to yield to.
 #[derive(Clone, Copy)]

@@ -19,26 +19,15 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use super::constants::pace::{MAX_HOLD, MIN_INTERVAL, OVERDUE_AFTER, STALLED_AFTER};
 use crate::types::{Seat, Seats};
 use crate::wire::EchoId;
-
-/// The shortest time from one echo to the next.
-const MIN_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The most unanswered echoes that are remembered.
 const MAX_PENDING: usize = 256;
 
-/// The longest time for which a slow reply outweighs faster ones.
-const MAX_HOLD: Duration = Duration::from_secs(8);
-
 /// After this many prompt replies in a row, the slow one is forgotten early.
 const RECOVERED_AFTER: u32 = 3;
-
-/// An echo of this age is followed up even if the node no longer waits for anything.
-const OVERDUE_AFTER: Duration = Duration::from_secs(1);
-
-/// How long a quorum may stay silent, beyond four times its recent reply time, before it counts as stalled.
-const STALLED_AFTER: Duration = Duration::from_secs(5);
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -77,12 +66,12 @@ struct Echo {
 }
 
 impl Pace {
-    pub(super) fn peak(&self) -> Duration {
+    pub(crate) fn peak(&self) -> Duration {
         self.peak
     }
 
     /// How long a reply has been outstanding.
-    pub(super) fn outstanding(&self, now: Duration) -> Duration {
+    pub(crate) fn outstanding(&self, now: Duration) -> Duration {
         self.pending.front().map_or(Duration::ZERO, |oldest| now.saturating_sub(oldest.due))
     }
 

@@ -40,46 +40,24 @@
 
 use std::time::Duration;
 
-use super::distance::{Distance, Micros, WORTHWHILE};
+use super::constants::Micros;
+use super::constants::distance::WORTHWHILE;
+use super::constants::probes::{
+    BACKLOG_GRACE, HOLD, MAX_RESPITE, MAX_STEP, MIN_INTERVAL, MIN_STEP, OVERLOAD, PER_ATTEMPT, PROBE_AFTER,
+    QUEUED, STRANDED_AFTER, UNKNOWN_ROUND_TRIP,
+};
+use super::distance::Distance;
 use crate::rules::Rules;
 use crate::transport::LinkId;
 
-/// How long a request waits, beyond a round trip at an observer, before it starts a probe.
-const PROBE_AFTER: Micros = 20_000;
-
-/// The shortest time from one probe to the next.
-const MIN_INTERVAL: Micros = 10_000;
-
 /// A silent seat's grace period is this many timer steps, so that a pause of this node uses up only one of them.
 const STEPS: u32 = 3;
-const MIN_STEP: Micros = 8_000;
-const MAX_STEP: Micros = 50_000;
 
-/// The delay that each of a seat's own attempts is expected to add to a probe, and how many of them count.
-const PER_ATTEMPT: Micros = 100;
+/// The most attempts that add to a probe's delay.
 const MAX_ATTEMPTS: usize = 320;
 
-/// A seat that receives this many messages during a probe gives a quorum this long: the answers queue behind them.
+/// A seat that receives this many messages during a probe has a backlog: the answers queue behind them.
 const BACKLOG: u32 = 256;
-const BACKLOG_GRACE: Micros = 64_000;
-
-/// A seat whose last ping took this much longer than its distance has a backlog too.
-const QUEUED: Micros = 15_000;
-
-/// The shortest time for which a seat stays slow. It limits how often requests are moved.
-const HOLD: Micros = 250_000;
-
-/// How long a seat must keep reporting its isolation to count as stranded, or two round trips if that is longer: on
-/// slow links, mere jitter causes seconds of reports.
-const STRANDED_AFTER: Micros = 1_000_000;
-
-/// A delay of this node, or of a whole quorum, that shows overload. No seat is then judged for four times as long, up
-/// to the maximum.
-const OVERLOAD: Micros = 50_000;
-const MAX_RESPITE: Micros = 4_000_000;
-
-/// How long a seat waits for a quorum whose round-trip times it does not know yet.
-const UNKNOWN_ROUND_TRIP: Micros = 500_000;
 
 /// Saturates far enough below the maximum that the sums in this module cannot overflow.
 fn micros(time: Duration) -> Micros {
@@ -234,7 +212,7 @@ impl Probes {
     }
 
     /// The time within which enough seats for a quorum have answered their last pings.
-    pub(super) fn quorum_round_trip(&self) -> Duration {
+    pub(crate) fn quorum_round_trip(&self) -> Duration {
         Duration::from_micros(self.nearest_quorum(|seat| seat.latest))
     }
 

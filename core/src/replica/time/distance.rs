@@ -12,14 +12,8 @@
 //! plus 5 ms, until a request has timed out or was refused. A seat that has answered no ping yet counts as the
 //! furthest.
 
-/// Arithmetic on `Duration` compiles to much more wasm.
-pub(super) type Micros = u64;
-
-/// The least saving that is worth additional messages or a second disk sync.
-pub(super) const WORTHWHILE: Micros = 5_000;
-
-/// How long pings must stay within a factor of two before they raise a distance.
-const STEADY_FOR: Micros = 2_000_000;
+use super::constants::Micros;
+use super::constants::distance::STEADY_FOR;
 
 /// A link's round-trip time without queues. Load must not pass for distance, because the routes for distant seats
 /// take more messages. So it is the lowest ping time, and rises only to a steady one.
