@@ -28,6 +28,8 @@
 //! | Directory | Responsibility |
 //! |---|---|
 //! | `dispatch` | Routes inputs, messages, timers and events to the components |
+//! | `room` | The reports and pulls that a room's seating requests |
+//! | `health` | The exchange of quotas, and findings |
 //! | `maintenance` | Pauses, backups, compaction |
 //! | `reconfig` | Bootstrap, state transfer, waiting for a seat |
 //! | `liveness` | Sessions, the failure detector, TTL expiry, mailboxes |
@@ -42,12 +44,15 @@
 mod client;
 mod dispatch;
 mod durability;
+mod health;
 mod liveness;
 mod maintenance;
 mod peers;
 mod policy;
 mod reconfig;
 mod registers;
+#[cfg(feature = "rooms")]
+mod room;
 mod runtime;
 mod time;
 
@@ -68,6 +73,7 @@ use durability::{CatchUp, Digests, Expected, RoundZero, Stall, Store};
 #[allow(deprecated)]
 pub use durability::{Contents, new_store, new_store_at};
 pub use durability::{stored_acceptor, stored_epoch, stored_key};
+use health::Quotas;
 use liveness::{Expiry, FailureDetector, Mailboxes, Sessions};
 use maintenance::{Backups, Compaction, Pause};
 use peers::{Membership, Peers};
@@ -108,12 +114,11 @@ pub struct Replica {
     backups: Backups,
     compaction: Compaction,
     status: Published,
-    /// The known quotas, including this store's.
-    quotas: Vec<dispatch::KnownQuota>,
+    quotas: Quotas,
     #[cfg(feature = "rooms")]
-    notices: dispatch::Notices,
+    notices: room::Notices,
     #[cfg(feature = "rooms")]
-    freshness: dispatch::Freshness,
+    freshness: room::Freshness,
     /// Why the node has stopped, or `None` while it runs.
     stopped: Option<Error>,
 }
@@ -215,11 +220,11 @@ impl Replica {
             backups: Backups::default(),
             compaction: Compaction::default(),
             status: Published::default(),
-            quotas: Vec::new(),
+            quotas: Quotas::default(),
             #[cfg(feature = "rooms")]
-            notices: dispatch::Notices::default(),
+            notices: room::Notices::default(),
             #[cfg(feature = "rooms")]
-            freshness: dispatch::Freshness::default(),
+            freshness: room::Freshness::default(),
             stopped: None,
             cx,
         };

@@ -32,7 +32,7 @@ impl Replica {
     pub(super) fn handle_call(&mut self, call: CallId, op: Op, timeout: Option<Duration>) {
         #[cfg(feature = "rooms")]
         if let Op::StoreStatus { within, is_recovering } = op {
-            return self.report_store_status(call, within, is_recovering);
+            return self.room_handler().report_store_status(call, within, is_recovering);
         }
         let is_local = !self.forwards_calls() || self.cx.me.seat.is_some() && is_about_node(&op);
         let request = Request { origin: Origin::Own(call), op, timeout };

@@ -57,7 +57,7 @@ impl Replica {
             Event::Left(_) => {}
             Event::ElectorateChanged => {
                 self.update_probed_seats();
-                self.review_quotas();
+                self.quota_handler().review_quotas();
                 self.propose_seats();
                 self.registers.repeat_places(&mut self.cx, self.peers.electorate());
                 self.remote.ask_seats(&mut self.cx, self.peers.electorate());
@@ -189,7 +189,7 @@ impl Replica {
         self.round_zero.request_fences(cx, electorate);
         self.sessions.seats_changed(cx, electorate);
         self.end_term(claim);
-        self.send_quotas(link);
+        self.quota_handler().send_quotas(link);
     }
 
     /// A link has started or ended. If its peer holds a seat, that may have restarted.

@@ -154,8 +154,8 @@ impl Replica {
             Message::Probe {} if !self.peers.electorate().may_vote() => {}
             Message::Probe {} => cx.probes.request(),
             Message::Receiving {} => cx.probes.record_progress(cx.now, link),
-            Message::Quotas { quotas, size } => self.handle_quotas(link, &quotas, size),
-            Message::Limits { limits } => self.handle_limits(link, *limits),
+            Message::Quotas { quotas, size } => self.quota_handler().handle_quotas(link, &quotas, size),
+            Message::Limits { limits } => self.quota_handler().handle_limits(link, *limits),
             Message::Paths { direct, relayed } => self.peers.record_paths(link, direct, relayed),
             Message::Isolated {} => self.handle_isolated(link),
             Message::Addresses { claim, revision, addresses } => {
@@ -167,7 +167,9 @@ impl Replica {
                 );
             }
             #[cfg(feature = "rooms")]
-            Message::Request { op: crate::wire::Op::LeaveNotice {}, .. } => self.record_notice(link),
+            Message::Request { op: crate::wire::Op::LeaveNotice {}, .. } => {
+                self.room_handler().record_notice(link)
+            }
             Message::Request { number, op, patience } => {
                 let timeout = patience.map(Duration::from_millis);
                 self.handle_request(Request { origin: Origin::Observer(link, number), op, timeout });
@@ -184,7 +186,7 @@ impl Replica {
             }
             Message::Copying {} => self.handle_catching_up(link),
             #[cfg(feature = "rooms")]
-            Message::CopyAge { age } => self.record_copy_age(link, age),
+            Message::CopyAge { age } => self.room_handler().record_copy_age(link, age),
             #[cfg(not(feature = "rooms"))]
             Message::CopyAge { .. } => {}
             outside!(peer) => misrouted(),
@@ -241,7 +243,7 @@ impl Replica {
         };
         let needs_no_seat = match message {
             #[cfg(feature = "rooms")]
-            _ if self.is_gathered(link, message) => true,
+            _ if self.freshness.is_gathered(&self.catch_up, link, message) => true,
             Message::Chosen { .. } => id.is_some_and(Bootstrap::decides_seats),
             _ => message.source() == Source::Store,
         };

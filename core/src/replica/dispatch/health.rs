@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::replica::Replica;
 use crate::replica::client::{self, Request};
+use crate::replica::health::Reporter;
 use crate::replica::runtime::Event;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Error, Health};
@@ -102,7 +103,12 @@ impl Replica {
                     comparisons: self.digests.report(),
                 })
             }
-            (Op::Report { report: Report::Findings }, Some(_)) => Outcome::report(&self.findings()),
+            (Op::Report { report: Report::Findings }, Some(_)) => {
+                let Self { cx, quotas, registers, peers, membership, .. } = &*self;
+                Outcome::report(
+                    &Reporter { cx, quotas, size: &registers.records().size, peers, membership }.findings(),
+                )
+            }
             _ => return false,
         };
         client::respond(&mut self.cx, *origin, outcome);

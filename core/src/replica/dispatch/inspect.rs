@@ -107,7 +107,7 @@ impl Replica {
             leases: self.registers.table.leases.len() as u64,
             store_bytes: self.registers.records().size.used(),
             quota_bytes: self.cx.me.seat.map_or(0, |_| self.registers.records().size.quota),
-            seat_quota_bytes: self.own_quota().unwrap_or_default(),
+            seat_quota_bytes: self.quotas.of(self.cx.me.claim()).unwrap_or_default(),
             missed: self.catch_up.missed() as u64,
             ..self.cx.counters
         }

@@ -18,20 +18,14 @@
 //! | `events` | Events that components emit for one another |
 //! | `maintenance` | Pauses, backups and compactions |
 //! | `progress` | The checks after each input, and what is published |
-//! | `quotas` | The quotas that seats announce |
-//! | `findings` | The report on seats that limit the cluster |
-//! | `store_status` | The report on which a room's seating relies |
-//! | `freshness` | The age of a room's copy, and the pulls before a recovery |
+//! | `quotas` | The quota and the problems that the host reports |
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
 //! | `inspect` | Read-only views for the driver, the simulation and the model checker |
 
 mod calls;
 mod echoes;
 mod events;
-mod findings;
 mod frames;
-#[cfg(feature = "rooms")]
-mod freshness;
 mod health;
 mod hedging;
 mod inspect;
@@ -42,17 +36,9 @@ mod queues;
 mod quotas;
 mod seats;
 mod stopping;
-#[cfg(feature = "rooms")]
-mod store_status;
 mod syncs;
 mod timers;
 mod ttl_timers;
-
-#[cfg(feature = "rooms")]
-pub(super) use freshness::Freshness;
-pub(super) use quotas::KnownQuota;
-#[cfg(feature = "rooms")]
-pub(super) use store_status::Notices;
 
 use super::Replica;
 use super::peers::NewLink;
@@ -155,6 +141,12 @@ impl Replica {
         }
         let to_self = self.cx.outbox.persisted();
         self.deliver_to_self(to_self);
+    }
+
+    #[cfg(feature = "rooms")]
+    fn room_handler(&mut self) -> super::room::RoomHandler<'_> {
+        let Self { cx, freshness, notices, peers, membership, store, catch_up, registers, .. } = self;
+        super::room::RoomHandler { cx, freshness, notices, peers, membership, store, catch_up, registers }
     }
 
     fn transfer_handler(&mut self) -> TransferHandler<'_> {

@@ -1,44 +1,16 @@
-//! The exchange of quotas. Every seat stores everything, so the cluster's quota is the lower of two sizes:
-//!
-//! * the smallest of the seats' highest quotas, so that each seat can catch up once it has its space back;
-//! * the most for which a quorum has room now, so that writes are refused before full disks end the quorum.
+//! The quota and the problems that the host reports.
 
-use super::findings::settings;
 use crate::replica::Replica;
-use crate::settings::millis;
-use crate::transport::LinkId;
-use crate::types::{Capacity, Limits, MIN_QUOTA, Severity};
-use crate::wire::{Claim, Message, Quota};
-
-/// Quotas are announced when they change, and again after this many heartbeats in case that was lost.
-const REPEAT: u64 = 8;
-
-/// What a seat knows of the quota of one opening of a store.
-#[derive(Clone)]
-pub(in crate::replica) struct KnownQuota {
-    pub(super) claim: Claim,
-    /// What the store has room for now. It equals `highest` while the store is not linked.
-    pub(super) bytes: u64,
-    /// The most that it has had, or would have without other programs on its disk.
-    pub(super) highest: u64,
-    /// Whether the store holds a seat.
-    is_member: bool,
-    /// Whether the store is this one, or linked to it.
-    pub(super) is_up: bool,
-    /// What the store itself has last announced.
-    pub(super) limits: Option<Limits>,
-}
+use crate::replica::health::QuotaHandler;
+use crate::types::Capacity;
 
 impl Replica {
     /// Sets or changes the store's [quota](crate::Builder::quota) in bytes. A replica without one still respects the
     /// quotas of other seats.
     pub fn set_quota(&mut self, bytes: u64) {
-        if let Some(claim) = self.cx.me.claim() {
-            self.merge_quotas(claim, &[Quota { claim, bytes }]);
-        }
+        self.quota_handler().set_quota(bytes);
     }
 
-    /// Sets the quota to the configured or default one, but at most to the capacity, and announces why.
     pub(crate) fn set_limits(
         &mut self,
         configured_quota: Option<u64>,
@@ -46,189 +18,23 @@ impl Replica {
         capacity: Option<Capacity>,
         highest: Option<u64>,
     ) {
-        let Some(claim) = self.cx.me.claim() else { return };
-        let wanted = configured_quota.unwrap_or(default_quota);
-        let capacity = capacity.filter(|capacity| capacity.bytes() <= wanted);
-        let bytes = capacity.map_or(wanted, Capacity::bytes).max(1);
-        let before = self.own_quota();
-        self.merge_quotas(claim, &[Quota { claim, bytes: highest.unwrap_or(bytes) }, Quota { claim, bytes }]);
-        let Some(own) = self.known_quota(Some(claim)) else { return };
-        let known = &mut self.quotas[own].limits;
-        if known.as_ref().is_none_or(|limits| limits.capacity != capacity) {
-            let settings = settings::values(&self.cx.settings);
-            let problems = known.take().map(|limits| limits.problems).unwrap_or_default();
-            *known = Some(Limits { configured_quota, capacity, settings, problems });
-            self.announce_quotas();
-        }
-        if before > Some(bytes) {
-            self.log_problems();
-        }
+        self.quota_handler().set_limits(configured_quota, default_quota, capacity, highest);
     }
 
-    /// Announces what the host reports. Unlike the quota, this can change while a batch waits for the disk.
     pub(crate) fn set_problems(&mut self, problems: Vec<String>) {
-        if let Some(own) = self.known_quota(self.cx.me.claim())
-            && let Some(limits) = &mut self.quotas[own].limits
-        {
-            limits.problems = problems;
-            self.announce_quotas();
-        }
+        self.quota_handler().set_problems(problems);
     }
 
-    /// What this store has room for now, in bytes.
-    pub(super) fn own_quota(&self) -> Option<u64> {
-        self.known_quota(self.cx.me.claim()).map(|own| self.quotas[own].bytes)
-    }
-
-    /// The index of a store's entry in `quotas`.
-    fn known_quota(&self, claim: Option<Claim>) -> Option<usize> {
-        self.quotas.iter().position(|known| Some(known.claim) == claim)
-    }
-
-    pub(super) fn handle_limits(&mut self, link: LinkId, limits: Limits) {
-        if let Some(sender) = self.known_quota(self.peers.hello(link).and_then(|hello| hello.claim)) {
-            self.quotas[sender].limits = Some(limits);
+    pub(super) fn quota_handler(&mut self) -> QuotaHandler<'_> {
+        let Self { cx, quotas, registers, peers, membership, catch_up, stall, .. } = self;
+        QuotaHandler {
+            cx,
+            quotas,
+            size: &mut registers.table.records.size,
+            peers,
+            membership,
+            catch_up,
+            stall,
         }
-    }
-
-    pub(super) fn tick_quotas(&mut self) {
-        // Seats may have lost or regained their votes.
-        self.apply_quota();
-        let ticks = millis(self.cx.now) / millis(self.cx.settings.heartbeat).max(1);
-        if ticks.is_multiple_of(REPEAT) {
-            self.announce_quotas();
-        }
-        let size = &mut self.registers.table.records.size;
-        if size.expected > 0
-            && !self.catch_up.is_busy()
-            && self.quotas.iter().any(|quota| self.catch_up.has_caught_up(quota.claim.store, 1))
-        {
-            size.expected = 0;
-        }
-        if ticks.is_multiple_of(16 * REPEAT) {
-            self.log_problems();
-        }
-    }
-
-    fn log_problems(&self) {
-        for found in self.findings().iter().filter(|found| found.severity == Severity::Problem) {
-            tracing::warn!("{}", found.text);
-        }
-    }
-
-    fn announce_quotas(&mut self) {
-        self.peers.seat_links().into_iter().for_each(|link| self.send_quotas(link));
-    }
-
-    /// Includes the quotas of other stores, which the peer needs if they are down.
-    pub(super) fn send_quotas(&mut self, link: LinkId) {
-        if !self.quotas.is_empty() {
-            let (mut quotas, size) = (Vec::new(), self.registers.records().size.used());
-            for &KnownQuota { claim, bytes, highest, .. } in &self.quotas {
-                quotas.push(Quota { claim, bytes: highest });
-                if claim.store == self.cx.me.store && bytes < highest {
-                    quotas.push(Quota { claim, bytes });
-                }
-            }
-            self.cx.outbox.send(&[link], &Message::Quotas { quotas, size });
-        }
-        if let Some(own) = self.known_quota(self.cx.me.claim())
-            && let Some(limits) = self.quotas[own].limits.clone()
-        {
-            self.cx.outbox.send(&[link], &Message::Limits { limits: Box::new(limits) });
-            self.peers.send_paths(&mut self.cx, link);
-        }
-    }
-
-    pub(super) fn handle_quotas(&mut self, link: LinkId, quotas: &[Quota], theirs: u64) {
-        let Some(sender) = self.cx.me.seat.and(self.peers.hello(link)).and_then(|hello| hello.claim) else {
-            return;
-        };
-        self.merge_quotas(sender, quotas);
-        if self.peers.electorate().voter(sender.seat) == Some(link) {
-            let size = &mut self.registers.table.records.size;
-            let is_behind = !self.catch_up.has_caught_up(sender.store, 1) || self.catch_up.missed() > 0;
-            size.expected =
-                if is_behind && theirs.saturating_sub(size.used()) > size.quota / 8 { theirs } else { 0 };
-        }
-    }
-
-    /// Only the sender can lower its quota. Of its entries, the last is the current one.
-    fn merge_quotas(&mut self, sender: Claim, quotas: &[Quota]) {
-        let (own, mut has_news) = (self.own_quota(), false);
-        for &Quota { claim, bytes } in quotas {
-            let new =
-                KnownQuota { claim, bytes, highest: bytes, is_member: false, is_up: false, limits: None };
-            match self.quotas.iter_mut().find(|known| known.claim.store == claim.store) {
-                Some(known) if known.claim.opening < claim.opening => *known = new,
-                Some(known) if known.claim == claim => {
-                    if claim == sender {
-                        known.bytes = bytes;
-                    }
-                    if bytes <= known.highest {
-                        continue;
-                    }
-                    known.highest = bytes;
-                }
-                None if claim == sender || self.membership.holds(self.cx.rules, claim.seat, claim.store) => {
-                    self.quotas.push(new);
-                }
-                _ => continue,
-            }
-            has_news = true;
-        }
-        self.review_quotas();
-        if has_news || own != self.own_quota() {
-            self.announce_quotas();
-        }
-    }
-
-    /// Applies the quotas of the roster's stores. Those of other linked stores are kept, since they may get a seat.
-    pub(super) fn review_quotas(&mut self) {
-        let (cx, peers, links) = (&self.cx, &self.peers, self.peers.seat_links());
-        self.quotas.retain_mut(|KnownQuota { claim, bytes, highest, is_member, is_up, .. }| {
-            let is_linked =
-                links.iter().any(|link| peers.hello(*link).is_some_and(|hello| hello.claim == Some(*claim)));
-            *is_up = claim.store == cx.me.store || is_linked;
-            if !*is_up {
-                *bytes = *highest;
-            }
-            *is_member = self.membership.holds(cx.rules, claim.seat, claim.store);
-            *is_member || *is_up
-        });
-        if peers.electorate().voters().is_empty() {
-            self.registers.table.records.size.expected = 0;
-        }
-        self.apply_quota();
-    }
-
-    /// Computes the cluster's quota, as the [module](self) describes.
-    fn apply_quota(&mut self) {
-        let mut quota = u64::MAX;
-        for known in
-            self.quotas.iter().filter(|known| known.is_member || known.claim.store == self.cx.me.store)
-        {
-            // Earlier releases accept a lower setting, which is a mistake.
-            if known.highest >= MIN_QUOTA {
-                quota = quota.min(known.highest);
-            }
-            if known.is_up && known.bytes < quota && !self.quorum_holds_more_than(known.bytes) {
-                quota = known.bytes;
-            }
-        }
-        self.registers.table.records.size.quota = quota;
-    }
-
-    /// Whether a quorum of linked seats can vote and has room for more. A seat that announces no quota has room.
-    fn quorum_holds_more_than(&self, bytes: u64) -> bool {
-        let has_room = |claim| self.known_quota(claim).is_none_or(|known| self.quotas[known].bytes > bytes);
-        let (me, electorate) = (&self.cx.me, self.peers.electorate());
-        let mut seats =
-            usize::from(self.membership.is_member(me) && !self.stall.is_stalled() && has_room(me.claim()));
-        for &link in electorate.voter_links() {
-            let claim = self.peers.hello(link).and_then(|hello| hello.claim);
-            seats += usize::from(!self.peers.abstains(link) && has_room(claim));
-        }
-        seats >= electorate.quorum()
     }
 }

@@ -174,7 +174,7 @@ impl Replica {
     fn handle_transfer(&mut self, from: Sender, link: LinkId, message: &mut Message) {
         #[cfg(feature = "rooms")]
         if let Message::Pull { .. } = message {
-            self.send_copy_age(link);
+            self.room_handler().send_copy_age(link);
         }
         let (cx, electorate, registers) = (&mut self.cx, self.peers.electorate(), &mut self.registers);
         match *message {

@@ -102,7 +102,7 @@ impl Replica {
         self.cx.timers.set(self.cx.after(self.cx.settings.heartbeat), Timer::Housekeeping);
         self.check_disk();
         self.propose_seats();
-        self.tick_quotas();
+        self.quota_handler().tick_quotas();
         self.expire_rows();
         let electorate = self.peers.electorate();
         if electorate.may_vote() && electorate.has_quorum() {

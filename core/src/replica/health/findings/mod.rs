@@ -4,7 +4,10 @@ mod links;
 mod quota;
 pub(super) mod settings;
 
-use crate::replica::Replica;
+use super::known::Quotas;
+use crate::replica::peers::{Membership, Peers};
+use crate::replica::policy::size::Size;
+use crate::replica::runtime::Context;
 use crate::types::{Finding, Limits, Seat, Severity};
 
 /// What the reporting seat knows about one store.
@@ -18,13 +21,22 @@ struct Store<'a> {
     limits: Option<&'a Limits>,
 }
 
-impl Replica {
-    pub(super) fn findings(&self) -> Vec<Finding> {
+/// See the [module](self).
+pub(crate) struct Reporter<'a> {
+    pub(crate) cx: &'a Context,
+    pub(crate) quotas: &'a Quotas,
+    pub(crate) size: &'a Size,
+    pub(crate) peers: &'a Peers,
+    pub(crate) membership: &'a Membership,
+}
+
+impl Reporter<'_> {
+    pub(crate) fn findings(&self) -> Vec<Finding> {
         let (mut seats, mut findings) = (Vec::new(), Vec::new());
-        let size = &self.registers.records().size;
+        let size = self.size;
         let used = size.used().max(size.expected);
         for seat in Seat::all(Seat::MAX) {
-            for known in self.quotas.iter().filter(|known| known.claim.seat == seat) {
+            for known in self.quotas.0.iter().filter(|known| known.claim.seat == seat) {
                 let limits = known.limits.as_ref().filter(|_| known.is_up);
                 let store =
                     Store { seat, quota: known.bytes, highest: known.highest, is_up: known.is_up, limits };
@@ -45,7 +57,7 @@ impl Replica {
         }
         quota::find(&seats, used, size.quota, &mut findings);
         settings::find(&seats, &mut findings);
-        self.find_links(&mut findings);
+        links::find(self.peers, self.cx.now, &mut findings);
         findings.extend(self.missing_votes());
         // A response above `max_frame` would close its link.
         let mut bytes = 0;
@@ -58,8 +70,8 @@ impl Replica {
 
     /// A quorum that is up but cannot vote causes timeouts, against which a longer timeout may not help.
     fn missing_votes(&self) -> Option<Finding> {
-        let seats = self.peers.not_voting(&self.cx, &self.membership);
-        if seats.is_empty() || self.peers.has_voting_quorum(&self.cx, &self.membership) {
+        let seats = self.peers.not_voting(self.cx, self.membership);
+        if seats.is_empty() || self.peers.has_voting_quorum(self.cx, self.membership) {
             return None;
         }
         let text =

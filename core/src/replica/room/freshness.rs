@@ -4,7 +4,8 @@
 
 use std::time::Duration;
 
-use crate::replica::Replica;
+use super::RoomHandler;
+use crate::replica::durability::CatchUp;
 use crate::replica::reconfig::bootstrap;
 use crate::settings::millis;
 use crate::sorted::Map;
@@ -26,7 +27,17 @@ pub(crate) struct Freshness {
     pulls_from_standbys: bool,
 }
 
-impl Replica {
+impl Freshness {
+    /// Whether a message answers a recovery's pull. These report only decisions, so the sender needs no seat.
+    pub(crate) fn is_gathered(&self, catch_up: &CatchUp, link: LinkId, message: &Message) -> bool {
+        use Message::{Chosen, RevisedPage, Stale};
+        self.pulls_from_standbys
+            && catch_up.is_pulling(link)
+            && matches!(message, RevisedPage { .. } | Chosen { .. } | Stale { .. })
+    }
+}
+
+impl RoomHandler<'_> {
     pub(super) fn current_at(&self) -> Option<u64> {
         self.freshness.current_at.max(self.store.current_at())
     }
@@ -75,32 +86,24 @@ impl Replica {
                 gathered.merged += 1;
                 self.freshness.current_at = self.freshness.current_at.max(pulled.flatten());
             } else if peer.cluster_id == self.membership.cluster_id()
-                && !bootstrap::is_far_behind(&self.membership, peer)
+                && !bootstrap::is_far_behind(self.membership, peer)
             {
                 self.freshness.sources.entry(link).or_default();
-                self.catch_up.pull_if_behind(&mut self.cx, &self.store, link, claim, u64::MAX);
+                self.catch_up.pull_if_behind(self.cx, self.store, link, claim, u64::MAX);
             }
         }
         gathered
     }
 
-    /// Whether a message answers a recovery's pull. These report only decisions, so the sender needs no seat.
-    pub(super) fn is_gathered(&self, link: LinkId, message: &Message) -> bool {
-        use Message::{Chosen, RevisedPage, Stale};
-        self.freshness.pulls_from_standbys
-            && self.catch_up.is_pulling(link)
-            && matches!(message, RevisedPage { .. } | Chosen { .. } | Stale { .. })
-    }
-
     /// Precedes the reply to a pull.
-    pub(super) fn send_copy_age(&mut self, link: LinkId) {
+    pub(crate) fn send_copy_age(&mut self, link: LinkId) {
         if let Some(at) = self.current_at() {
             let age = self.cx.unix_ms().saturating_sub(at);
             self.cx.outbox.send(&[link], &Message::CopyAge { age });
         }
     }
 
-    pub(super) fn record_copy_age(&mut self, link: LinkId, age: u64) {
+    pub(crate) fn record_copy_age(&mut self, link: LinkId, age: u64) {
         if let Some(current_at) = self.freshness.sources.get_mut(&link) {
             *current_at = self.cx.unix_ms().checked_sub(age);
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::replica::Replica;
+use super::RoomHandler;
 use crate::replica::client::{self, status};
 use crate::replica::runtime::Origin;
 use crate::settings::millis;
@@ -20,17 +20,17 @@ pub(crate) struct Notices {
     received: Vec<(LinkId, StoreId)>,
 }
 
-impl Replica {
+impl RoomHandler<'_> {
     /// Answers [`Op::StoreStatus`].
-    pub(super) fn report_store_status(&mut self, call: CallId, within: u64, is_recovering: bool) {
+    pub(crate) fn report_store_status(&mut self, call: CallId, within: u64, is_recovering: bool) {
         let Some(seat) = self.cx.me.seat else {
             return client::respond(
-                &mut self.cx,
+                self.cx,
                 Origin::Own(call),
                 Outcome::Absent { generation: Generation(0) },
             );
         };
-        let status = status::current(&self.cx, &self.membership, &self.peers);
+        let status = status::current(self.cx, self.membership, self.peers);
         if within > 0 {
             self.send_notices();
         }
@@ -51,13 +51,13 @@ impl Replica {
             has_copy: self.store.has_copy(),
         };
         self.notices.received.retain(|(link, _)| self.peers.has(*link));
-        client::respond(&mut self.cx, Origin::Own(call), Outcome::report(&store_status));
+        client::respond(self.cx, Origin::Own(call), Outcome::report(&store_status));
     }
 
     fn find_standbys(&mut self) {
         let mut links = self.peers.seat_links();
         links.retain(|link| {
-            self.peers.claimed_seat_in_cluster(&self.membership, *link).is_some()
+            self.peers.claimed_seat_in_cluster(self.membership, *link).is_some()
                 && !self.peers.electorate().voter_links().contains(link)
         });
         self.registers.standbys.0 = links;
@@ -72,7 +72,7 @@ impl Replica {
         self.notices.sent = links;
     }
 
-    pub(super) fn record_notice(&mut self, link: LinkId) {
+    pub(crate) fn record_notice(&mut self, link: LinkId) {
         if let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim)
             && self.notices.received.len() < MAX_NOTICES
         {
@@ -82,7 +82,7 @@ impl Replica {
 
     /// Returns [`StoreStatus::responsive`], and pings the other stores.
     fn check_responsive(&mut self, status: &Status, within: u64) -> u32 {
-        let (cx, mut responsive) = (&mut self.cx, 0);
+        let (cx, mut responsive) = (&mut *self.cx, 0);
         for link in self.peers.seat_links().into_iter().filter(|_| within > 0) {
             let store = self.peers.hello(link).and_then(|hello| Some(hello.claim?.store));
             let since = cx.now.saturating_sub(Duration::from_millis(within));

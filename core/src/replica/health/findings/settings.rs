@@ -109,7 +109,7 @@ const COMPARED: &[Compared] = &[
     },
 ];
 
-pub(in crate::replica) fn values(settings: &Settings) -> Vec<u64> {
+pub(crate) fn values(settings: &Settings) -> Vec<u64> {
     COMPARED.iter().map(|setting| (setting.value)(settings)).collect()
 }
 

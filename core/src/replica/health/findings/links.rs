@@ -1,8 +1,9 @@
 //! The links between seats that are relayed or missing, and the nodes on which the quorum therefore depends.
 
+use crate::replica::peers::{Paths, Peers};
+use std::time::Duration;
+
 use super::list;
-use crate::replica::Replica;
-use crate::replica::peers::Paths;
 use crate::replica::time::constants::links::SETTLING;
 use crate::types::{Finding, Seat, Severity};
 
@@ -38,24 +39,22 @@ impl Member {
     }
 }
 
-impl Replica {
-    pub(super) fn find_links(&self, findings: &mut Vec<Finding>) {
-        let (peers, electorate) = (&self.peers, self.peers.electorate());
-        let member = |seat| match electorate.voter(seat) {
-            Some(link) => {
-                let has_settled = peers.up_since(link)?.saturating_add(SETTLING) <= self.cx.now;
-                Some(Member { seat, paths: peers.paths_of(link), has_settled })
-            }
-            None => (electorate.own() == Some(seat)).then(|| Member {
-                seat,
-                paths: Some(peers.own_paths()),
-                has_settled: true,
-            }),
-        };
-        let members: Vec<Member> = electorate.seats().filter_map(member).collect();
-        for text in warnings(&members, electorate.quorum()) {
-            findings.push(Finding::new("links", Severity::Warning, None, text));
+pub(super) fn find(peers: &Peers, now: Duration, findings: &mut Vec<Finding>) {
+    let electorate = peers.electorate();
+    let member = |seat| match electorate.voter(seat) {
+        Some(link) => {
+            let has_settled = peers.up_since(link)?.saturating_add(SETTLING) <= now;
+            Some(Member { seat, paths: peers.paths_of(link), has_settled })
         }
+        None => (electorate.own() == Some(seat)).then(|| Member {
+            seat,
+            paths: Some(peers.own_paths()),
+            has_settled: true,
+        }),
+    };
+    let members: Vec<Member> = electorate.seats().filter_map(member).collect();
+    for text in warnings(&members, electorate.quorum()) {
+        findings.push(Finding::new("links", Severity::Warning, None, text));
     }
 }
 
