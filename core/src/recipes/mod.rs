@@ -31,6 +31,7 @@ mod holders;
 mod holding;
 mod intent;
 mod lock;
+mod loss_notice;
 mod name;
 mod release;
 mod shared;

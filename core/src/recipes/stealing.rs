@@ -14,16 +14,13 @@ use std::time::Duration;
 use futures::future::{Either, select};
 
 use super::holders::{gate, holders, sharers};
+use super::loss_notice::LossNotice;
 use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Found, Session};
-use crate::codec::{Head, Reader};
 use crate::rules::Rules;
 use crate::types::{Error, KeyId, Lease};
 use crate::wire::Op;
-
-/// The first field in the label of a session that was opened for a remote client.
-const REMOTE_LABEL: &str = "http";
 
 /// How long a thief waits for a remote request of its own session, whose release or withdrawal may be under way.
 const RELEASE_GRACE: Duration = Duration::from_secs(1);
@@ -67,7 +64,7 @@ impl<'a> Thief<'a> {
         else {
             return self.evict_holder(call, rival).await;
         };
-        if !is_remote(call, rival).await? {
+        if loss_notice(call, rival).await? == LossNotice::ByClaim {
             return call.end(latch).await;
         }
         let before = sharers(call, name).await?;
@@ -85,7 +82,7 @@ impl<'a> Thief<'a> {
     pub(super) async fn evict_holder(&self, call: &Call, holder: &Found) -> Result<(), Error> {
         let latch = match (sibling_latch(call, self.tenure, holder).await?, self.latch_of(holder)) {
             (Some(latch), _) => latch,
-            (None, Some(latch)) if !is_remote(call, holder).await? => latch,
+            (None, Some(latch)) if loss_notice(call, holder).await? == LossNotice::ByClaim => latch,
             _ => return end_session(call, holder).await,
         };
         call.end(latch).await
@@ -116,7 +113,7 @@ async fn sibling_latch(call: &Call, tenure: &Tenure, found: &Found) -> Result<Op
         || Error::invalid("this session cannot steal from itself: release first, or use another session");
     let is_separate = |latch: &Lease| session.leases().all(|own| own != *latch);
     let latch = found.claim_latch().filter(is_separate).ok_or_else(refusal)?;
-    if tenure.is_delegated || is_remote(call, found).await? {
+    if tenure.is_delegated || loss_notice(call, found).await? == LossNotice::BySession {
         let grace = call.cluster.sleep_until(call.cluster.now().saturating_add(RELEASE_GRACE));
         match select(pin!(call.ended(&latch)), pin!(grace)).await {
             Either::Left((ended, _)) => ended?,
@@ -126,17 +123,14 @@ async fn sibling_latch(call: &Call, tenure: &Tenure, found: &Found) -> Result<Op
     Ok(Some(latch))
 }
 
-/// Whether an entry is attached to a session that was opened for a remote client.
-async fn is_remote(call: &Call, found: &Found) -> Result<bool, Error> {
+/// How the client of an entry would learn of a theft.
+async fn loss_notice(call: &Call, found: &Found) -> Result<LossNotice, Error> {
     let is_enabled = Rules::of_thread().remote_holders_learn_of_theft();
     let Some(session) = found.owner().filter(|session| session.has_ttl() && is_enabled) else {
-        return Ok(false);
+        return Ok(LossNotice::ByClaim);
     };
     let info = call.cluster.session_info(session).due(call.due).await?;
-    Ok(info.and_then(|info| info.label).is_some_and(|label| {
-        let mut label = Reader::new(label.cbor());
-        matches!(label.head(), Ok(Head::Map(_))) && label.text().is_ok_and(|field| field == REMOTE_LABEL)
-    }))
+    Ok(info.and_then(|info| info.label).map_or(LossNotice::ByClaim, |label| LossNotice::of_label(&label)))
 }
 
 /// Ends a holder's session, and the stand-in that may hold the claim for it.

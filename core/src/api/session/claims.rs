@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures::future::{Either, select};
 
 use super::renewal::{Purpose, Renewal};
+use super::role::{Closing, OnDrop, Role};
 use super::{Scope, Session};
 use crate::api::call::Call;
 use crate::driver::{Command, Deadline};
@@ -22,7 +23,7 @@ impl Session {
         label: Option<Value>,
     ) -> Result<Self, Error> {
         let renewal = Box::pin(Renewal::open(call, ttl, label, Purpose::Claim)).await?;
-        let mut session = Self::renewing(&call.cluster, renewal, true);
+        let mut session = Self::renewing(&call.cluster, renewal, OnDrop::End);
         session.scopes.extend(session.id.opener_latch().map(Scope::new));
         Ok(session)
     }
@@ -39,7 +40,7 @@ impl Session {
         let mut scope = self.view();
         scope.use_stand_in()?;
         scope.scopes.push(Scope::new(latch));
-        (scope.owned, scope.keeps_state) = (true, true);
+        (scope.role, scope.on_drop) = (Role::Scope, OnDrop::End);
         Ok(scope)
     }
 
@@ -77,7 +78,8 @@ impl Session {
             return Ok(());
         }
         let (cluster, stand_in) = (&self.cluster, self.anchor.lease());
-        let ended = Self::new(cluster, self.id, false).until_known(|state| state.ended.then_some(()));
+        let ended = Self::new(cluster, self.id, Role::View, OnDrop::Keep)
+            .until_known(|state| state.ended.then_some(()));
         // The task must not keep the node running.
         let shared = Arc::downgrade(&cluster.shared);
         self.cluster.shared.send(Command::Spawn(Box::pin(async move {
@@ -90,13 +92,13 @@ impl Session {
     /// later renewal proves that the session has lasted throughout. The view does not watch for ends itself.
     pub(crate) fn waiting_view(&self) -> Self {
         let mut view = self.view();
-        (view.is_waiting, view.is_watched) = (true, AtomicBool::new(true));
+        (view.role, view.is_watched) = (Role::WaitingView, AtomicBool::new(true));
         view
     }
 
     /// Whether all attempts of a request use this value's leases, so that their end is final.
     pub(crate) fn serves_all_attempts(&self) -> bool {
-        self.is_scope() || self.is_waiting
+        self.is_scope() || self.role == Role::WaitingView
     }
 
     /// Whether this is a scope of a session that was not opened for it.
@@ -116,12 +118,12 @@ impl Session {
 
     /// Records that others can know the session from now on, and use it for further claims.
     pub(crate) fn mark_known(&mut self) {
-        self.may_be_shared = self.is_opener();
+        self.closing = if self.is_opener() { Closing::OpeningClaim } else { Closing::Lease };
     }
 
     /// Ends a request. If its session was opened for it, that is closed in the background, which takes several rounds.
     pub(crate) async fn withdraw_until(self, due: Deadline) -> Result<(), Error> {
-        if !self.may_be_shared {
+        if self.closing == Closing::Lease {
             return self.close_until(due).await;
         }
         Call { cluster: self.cluster.clone(), due }.end(self.own_lease()).await

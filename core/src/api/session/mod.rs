@@ -7,6 +7,7 @@ mod order;
 mod recent;
 mod releases;
 pub(super) mod renewal;
+mod role;
 pub(super) mod ttl;
 
 use std::fmt;
@@ -27,6 +28,7 @@ use crate::timer::Moment;
 use crate::types::{Error, Lease, SessionId, SessionState};
 use attached::release_opener;
 use renewal::Renewal;
+use role::{Closing, OnDrop, Role};
 
 pub(super) use order::Order;
 pub(crate) use order::{Position, Queue};
@@ -83,23 +85,18 @@ pub struct Session {
     /// The session to which entries are attached: `id`, or a stand-in for it.
     anchor: SessionId,
     cluster: Cluster,
-    /// Whether dropping this value ends the session, or its scope. False for the node's own session.
-    owned: bool,
+    role: Role,
+    on_drop: OnDrop,
+    closing: Closing,
     /// The number under which the state is published.
     key: u64,
     ttl: Option<Duration>,
-    /// Whether this value keeps the state of its TTL session or scope, which the replica does not track.
-    keeps_state: bool,
     /// Narrow this value to one claim within the session, from the outermost to its own.
     scopes: Vec<Arc<Scope>>,
     /// Whether the ends that the replica does not report are being watched.
     is_watched: AtomicBool,
     /// Whether claims may be held within this session.
     has_views: AtomicBool,
-    /// Whether suspensions are ignored, because this value only serves a waiting request.
-    is_waiting: bool,
-    /// Whether this is a granted claim whose TTL session was opened for it, and may since have taken further claims.
-    may_be_shared: bool,
 }
 
 /// A claim's share of a session, which a latch can end earlier.
@@ -114,9 +111,8 @@ impl Scope {
     }
 }
 
-fn narrowed(scopes: &[Arc<Scope>], is_waiting: bool, state: SessionState) -> SessionState {
-    let ended = state.ended || scopes.iter().any(|scope| scope.has_ended.load(SeqCst));
-    SessionState { ended, ..if is_waiting { SessionState::default() } else { state } }
+fn narrowed(scopes: &[Arc<Scope>], state: SessionState) -> SessionState {
+    SessionState { ended: state.ended || scopes.iter().any(|scope| scope.has_ended.load(SeqCst)), ..state }
 }
 
 impl fmt::Debug for Session {
@@ -126,37 +122,36 @@ impl fmt::Debug for Session {
 }
 
 impl Session {
-    pub(super) fn new(cluster: &Cluster, id: SessionId, owned: bool) -> Self {
+    fn new(cluster: &Cluster, id: SessionId, role: Role, on_drop: OnDrop) -> Self {
         let (cluster, scopes, is_watched) = (cluster.clone(), Vec::new(), AtomicBool::new(false));
         Self {
             id,
             anchor: id,
             cluster,
-            owned,
+            role,
+            on_drop,
+            closing: Closing::Lease,
             key: id.n,
             ttl: None,
-            keeps_state: false,
             scopes,
             is_watched,
             has_views: AtomicBool::new(false),
-            is_waiting: false,
-            may_be_shared: false,
         }
     }
 
     /// A TTL session that is suspended at `deadline`.
     fn with_ttl(cluster: &Cluster, id: SessionId, ttl: Duration, deadline: Moment) -> Self {
         let (mut session, key) =
-            (Self::new(cluster, id, false), FIRST_TTL_KEY | cluster.shared.next_call().0);
-        (session.key, session.ttl, session.keeps_state) = (key, Some(ttl), true);
+            (Self::new(cluster, id, Role::Ttl, OnDrop::Keep), FIRST_TTL_KEY | cluster.shared.next_call().0);
+        (session.key, session.ttl) = (key, Some(ttl));
         cluster.shared.published.open_ttl(key, deadline);
         session
     }
 
     /// A TTL session that is renewed while this value exists.
-    pub(super) fn renewing(cluster: &Cluster, renewal: Renewal, owned: bool) -> Self {
+    fn renewing(cluster: &Cluster, renewal: Renewal, on_drop: OnDrop) -> Self {
         let mut session = Self::with_ttl(cluster, renewal.id, renewal.ttl(), renewal.deadline());
-        session.owned = owned;
+        session.on_drop = on_drop;
         session.spawn(Box::pin(renewal.keep_alive(cluster.clone(), session.key)));
         session
     }
@@ -169,7 +164,7 @@ impl Session {
     /// Another value for the same session, which neither renews nor ends it.
     pub(crate) fn view(&self) -> Self {
         self.has_views.store(true, SeqCst);
-        let mut view = Self::new(&self.cluster, self.id, false);
+        let mut view = Self::new(&self.cluster, self.id, Role::View, OnDrop::Keep);
         (view.anchor, view.key, view.ttl, view.scopes) =
             (self.anchor, self.key, self.ttl, self.scopes.clone());
         view
@@ -242,7 +237,7 @@ impl Session {
     /// A TTL session is no longer renewed, until some node [resumes](Cluster::resume_session) it. Any other session
     /// lasts as long as this node.
     pub fn detach(mut self) -> SessionId {
-        self.owned = false;
+        self.on_drop = OnDrop::Keep;
         self.id
     }
 
@@ -257,7 +252,7 @@ impl Session {
 
     /// Returns the session's state, as far as this node knows.
     pub fn state(&self) -> SessionState {
-        narrowed(&self.scopes, self.is_waiting, self.cluster.shared.published.session(self.key))
+        narrowed(&self.scopes, self.role.sees(self.cluster.shared.published.session(self.key)))
     }
 
     /// Streams the session's current state and then each change.
@@ -271,9 +266,8 @@ impl Session {
             if seen.is_some_and(|seen| seen.ended) {
                 return Poll::Ready(None);
             }
-            let next = waiting.poll_session(cx, |state| {
-                Some(narrowed(&scopes, false, state)).filter(|now| Some(*now) != seen)
-            });
+            let next = waiting
+                .poll_session(cx, |state| Some(narrowed(&scopes, state)).filter(|now| Some(*now) != seen));
             next.map(|state| {
                 seen = Some(state);
                 seen
@@ -299,8 +293,8 @@ impl Session {
         &self,
         wanted: F,
     ) -> impl Future<Output = T> + use<T, F> {
-        let (mut waiting, scopes, is_waiting) = (self.waiting(), self.scopes.clone(), self.is_waiting);
-        poll_fn(move |cx| waiting.poll_session(cx, |state| wanted(narrowed(&scopes, is_waiting, state))))
+        let (mut waiting, scopes, role) = (self.waiting(), self.scopes.clone(), self.role);
+        poll_fn(move |cx| waiting.poll_session(cx, |state| wanted(narrowed(&scopes, role.sees(state)))))
     }
 
     /// Waits until this node knows that the session has ended.
@@ -331,18 +325,24 @@ impl Session {
         let call = Call { cluster: self.cluster.clone(), due };
         let stand_ins = call.cluster.shared.published.stand_ins(self.key);
         self.give_up();
-        if self.may_be_shared {
+        if self.closing == Closing::OpeningClaim {
             Box::pin(release_opener(&call, self.id)).await?;
-            self.owned = false;
+            self.on_drop = OnDrop::Keep;
             return Ok(());
         }
         for stand_in in stand_ins.into_iter().filter(|_| self.scopes.is_empty()) {
             call.end(stand_in.lease()).await?;
         }
         call.end(self.closing_lease()).await?;
-        // Nothing is left to release in the background.
-        self.owned &= !self.id.has_ttl() && !self.keeps_state;
+        if self.is_released_by_call() {
+            self.on_drop = OnDrop::Keep;
+        }
         Ok(())
+    }
+
+    /// Whether ending this value takes a call, because the replica does not track its lease.
+    fn is_released_by_call(&self) -> bool {
+        self.id.has_ttl() || self.role.keeps_state()
     }
 
     /// The lease that closing this value ends, unless its session may be shared.
@@ -358,9 +358,11 @@ impl Session {
                 scope.has_ended.store(true, SeqCst);
                 shared.published.notify_session(self.key);
             }
-            None if self.keeps_state => shared.published.forget_session(self.key),
+            None if self.role.keeps_state() => shared.published.forget_session(self.key),
             // The node's own session has several values, any of which can have views.
-            None if !self.owned || self.has_views.load(SeqCst) => self.cluster.abandon_session(self.key),
+            None if self.on_drop == OnDrop::Keep || self.has_views.load(SeqCst) => {
+                self.cluster.abandon_session(self.key)
+            }
             None => {}
         }
     }
@@ -368,14 +370,14 @@ impl Session {
 
 impl Drop for Session {
     fn drop(&mut self) {
-        if self.keeps_state || self.owned {
+        if self.role.keeps_state() || self.on_drop == OnDrop::End {
             self.give_up();
         }
         // If the driver has stopped, the session ends anyway, at the latest after its TTL.
-        if self.owned && (self.id.has_ttl() || self.keeps_state) {
-            self.release_in_background();
-        } else if self.owned {
-            self.cluster.shared.send(Command::CloseSession { n: self.id.n }).ok();
+        match self.on_drop {
+            OnDrop::Keep => {}
+            OnDrop::End if self.is_released_by_call() => self.release_in_background(),
+            OnDrop::End => drop(self.cluster.shared.send(Command::CloseSession { n: self.id.n })),
         }
     }
 }

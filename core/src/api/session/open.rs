@@ -8,6 +8,7 @@ use futures::channel::oneshot;
 
 use super::Session;
 use super::renewal::{Purpose, Renewal};
+use super::role::{OnDrop, Role};
 use crate::api::call::{BoxFuture, Caller, due_method, timeout_method};
 use crate::api::{IntoValue, Shared};
 use crate::driver::Command;
@@ -80,29 +81,29 @@ impl OpenSession {
                 return Ok(Session::renewing(
                     &call.cluster,
                     Box::pin(Renewal::open(&call, ttl, label, Purpose::Any)).await?,
-                    true,
+                    OnDrop::End,
                 ));
             }
         }
         let shared = &call.cluster.shared;
-        let session = |id, owned| Session::new(&call.cluster, id, owned);
+        let session = |id, on_drop| Session::new(&call.cluster, id, Role::Connected, on_drop);
         let settle = |opened| shared.own_session.settle(opened, |id| shared.published.session(id.n).ended);
         if let Some(id) = self.own.then(|| settle(None)).flatten() {
-            return Ok(session(id, false));
+            return Ok(session(id, OnDrop::Keep));
         }
         let (id, (reply, answer)) = (shared.next_call(), oneshot::channel());
         shared.send(Command::OpenSession { call: id, due: call.due, reply })?;
         let mut answer = Opening { shared, answer };
         let opened =
             shared.answer(id, &mut answer.answer).await?.map_err(|error| error.with_effect(Effect::None))?;
-        let opened = session(opened, true);
+        let opened = session(opened, OnDrop::End);
         if !self.own {
             return Ok(opened);
         }
         match settle(Some(opened.id())) {
             // Another call was faster; this call's session is dropped.
-            Some(id) if id != opened.id() => Ok(session(id, false)),
-            _ => Ok(session(opened.detach(), false)),
+            Some(id) if id != opened.id() => Ok(session(id, OnDrop::Keep)),
+            _ => Ok(session(opened.detach(), OnDrop::Keep)),
         }
     }
 }

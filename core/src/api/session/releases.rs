@@ -9,6 +9,7 @@ use futures::channel::oneshot;
 use futures::future::{BoxFuture, Either, Shared, select};
 
 use super::Session;
+use super::role::Closing;
 use crate::api::call::Call;
 use crate::api::{Cluster, release_opener};
 use crate::driver::{Command, Deadline};
@@ -28,7 +29,7 @@ impl Session {
         let (shared, (done, pending)) = (&self.cluster.shared, oneshot::channel());
         let due = Deadline::after(shared.published.now(), CLOSING_TIMEOUT);
         let (call, id, may_be_shared) =
-            (Call { cluster: self.cluster.clone(), due }, self.id, self.may_be_shared);
+            (Call { cluster: self.cluster.clone(), due }, self.id, self.closing == Closing::OpeningClaim);
         let lease = if may_be_shared { self.own_lease() } else { self.closing_lease() };
         shared.releases.add(Release { lease: lease.clone(), over: pending.shared() });
         if !may_be_shared {

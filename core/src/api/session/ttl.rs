@@ -4,6 +4,7 @@ use std::future::IntoFuture;
 use std::time::Duration;
 
 use super::renewal::{Renewal, read};
+use super::role::OnDrop;
 use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method};
 use crate::api::{Cluster, Session};
 use crate::types::{Error, SessionId, SessionInfo};
@@ -30,7 +31,7 @@ impl Cluster {
     /// The errors of [`renew_session`](Self::renew_session).
     pub fn resume_session(&self, session: SessionId) -> SessionCall<Session> {
         SessionCall::new(self, move |call| async move {
-            Ok(Session::renewing(&call.cluster, Renewal::renew(&call, session, None).await?, false))
+            Ok(Session::renewing(&call.cluster, Renewal::renew(&call, session, None).await?, OnDrop::Keep))
         })
     }
 

@@ -17,6 +17,7 @@ use std::time::Duration;
 use futures::future::{Either, select, try_join};
 
 use super::holding::Holding;
+pub use super::loss_notice::LossNotice;
 pub use super::taking::Otherwise;
 use super::tenure::{Latch, Tenure};
 use crate::api::call::{Call, Caller, Limit};
@@ -49,7 +50,7 @@ pub enum Through {
     New {
         /// The session's TTL.
         ttl: Duration,
-        /// The session's label.
+        /// The session's label, which must state [`LossNotice::BySession`].
         label: Option<Value>,
     },
     /// The client's TTL session, which outlasts the claim.
@@ -263,6 +264,8 @@ async fn watch_withdrawal(call: &Call, started: Duration, scope: &OnceLock<Sessi
 }
 
 /// Opens a TTL session for one claim, which the client then requests as [`RequestName::Own`].
+///
+/// The label must state [`LossNotice::BySession`].
 ///
 /// # Errors
 /// The errors of [`Cluster::open_session`].

@@ -13,8 +13,8 @@ use crate::pass::Pass;
 /// only optional fields may be added.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Label {
-    /// What the request asked for: `session`, `lock` or `election`. This must stay the first field, by which a
-    /// thief recognises a client that learns of a loss only through its session.
+    /// What the request asked for: `session`, `lock` or `election`. As the first field, it states
+    /// [`LossNotice::BySession`](paxoskv_core::recipes::delegated::LossNotice).
     http: String,
     bucket: String,
     prefixes: Vec<String>,
@@ -46,4 +46,18 @@ pub(super) async fn authorise(
         None => Pass::full(),
     };
     rights.require(Need::SessionOf(&owner))
+}
+
+#[cfg(test)]
+mod tests {
+    use paxoskv_core::Value;
+    use paxoskv_core::recipes::delegated::LossNotice;
+
+    use super::Label;
+
+    #[test]
+    fn makes_a_thief_end_the_session() {
+        let label = Label { http: "lock".into(), bucket: String::new(), prefixes: Vec::new() };
+        assert_eq!(LossNotice::of_label(&Value::new(&label).unwrap()), LossNotice::BySession);
+    }
 }
