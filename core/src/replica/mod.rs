@@ -20,8 +20,9 @@
 //! # Structure
 //!
 //! A replica is a set of components, each of which owns its state. A method or handler borrows the `Context` (time,
-//! settings, timers, outbox) and the other components that it needs, so its signature shows what it can change. To
-//! reach any other component it emits an `Event`, which is dispatched before the next input.
+//! settings, timers, outbox), or the one part of it that it uses, and the other components that it needs. So its
+//! signature shows what it can change. To reach any other component it emits an `Event`, which is dispatched before the
+//! next input.
 //!
 //! A directory does not import those above it in this table.
 //!

@@ -2,6 +2,7 @@
 
 use crate::codec::Quoted;
 use crate::replica::runtime::Context;
+use crate::settings::Settings;
 use crate::types::{Bootstrap, Entry, Error, KeyId, Lease, SESSIONS, Value};
 
 /// The maximum number of leases on one entry.
@@ -16,7 +17,7 @@ pub(super) fn check_end(lease: &Lease) -> Result<(), Error> {
 }
 
 pub(super) fn check_entry(cx: &Context, id: &KeyId, entry: &Entry) -> Result<(), Error> {
-    check_value(cx, &entry.value)?;
+    check_value(&cx.settings, &entry.value)?;
     if !Bootstrap::permits("", id, &entry.value) {
         return Err(Error::invalid("the value is not a valid roster"));
     }
@@ -33,12 +34,12 @@ pub(super) fn check_swap(cx: &Context, id: &KeyId, value: Option<&Value>) -> Res
     if id.is_system() && !id.is_in(SESSIONS) {
         return Err(reserved(id));
     }
-    check_size(cx, id)?;
-    value.map_or(Ok(()), |value| check_value(cx, value))
+    check_size(&cx.settings, id)?;
+    value.map_or(Ok(()), |value| check_value(&cx.settings, value))
 }
 
-fn check_value(cx: &Context, value: &Value) -> Result<(), Error> {
-    let (size, limit) = (value.cbor().len() as u64, cx.settings.max_value as u64);
+fn check_value(settings: &Settings, value: &Value) -> Result<(), Error> {
+    let (size, limit) = (value.cbor().len() as u64, settings.max_value as u64);
     if size > limit {
         return Err(Error::TooLarge { what: "value".into(), size, limit });
     }
@@ -49,15 +50,15 @@ pub(super) fn check_id(cx: &Context, id: &KeyId) -> Result<(), Error> {
     if id.is_system() && !id.is_library() && Bootstrap::ends_epoch(id).is_none() {
         return Err(reserved(id));
     }
-    check_size(cx, id)
+    check_size(&cx.settings, id)
 }
 
 fn reserved(id: &KeyId) -> Error {
     Error::invalid(format!("bucket {} is reserved for the cluster", Quoted(id.bucket())))
 }
 
-pub(super) fn check_size(cx: &Context, id: &KeyId) -> Result<(), Error> {
-    let (size, limit) = (id.key().len(), cx.settings.max_key);
+pub(super) fn check_size(settings: &Settings, id: &KeyId) -> Result<(), Error> {
+    let (size, limit) = (id.key().len(), settings.max_key);
     if size > limit {
         return Err(Error::TooLarge { what: "key".into(), size: size as u64, limit: limit as u64 });
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::routing::{is_hedgeable, is_write, seat_timeout, writes_revision};
 use super::tries::Tries;
 use crate::replica::runtime::Context;
+use crate::rules::Rules;
 use crate::transport::LinkId;
 use crate::types::{Effect, Error, Generation};
 use crate::wire::{Message, Op, Outcome, Report};
@@ -52,7 +53,7 @@ pub(super) struct Call {
 }
 
 impl Call {
-    pub(super) fn new(cx: &Context, op: Op, deadline: Option<Duration>, next_seat: usize) -> Self {
+    pub(super) fn new(now: Duration, op: Op, deadline: Option<Duration>, next_seat: usize) -> Self {
         Self {
             op,
             deadline,
@@ -63,9 +64,9 @@ impl Call {
             refused: 0,
             tries: Tries::default(),
             pauses: 0,
-            since: cx.now,
-            silent_since: cx.now,
-            created: cx.now,
+            since: now,
+            silent_since: now,
+            created: now,
             asleep: Duration::ZERO,
             hedges: 0,
             moves: 0,
@@ -136,15 +137,15 @@ impl Call {
     }
 
     pub(super) fn schedule_probe(&self, cx: &mut Context) {
-        if self.link.is_some() && is_hedgeable(cx, &self.op, self.since) {
+        if self.link.is_some() && is_hedgeable(cx.now, &self.op, self.since) {
             cx.probes.review(self.since);
         }
     }
 
     /// Lengthens the next timeout, unless this one has only expired because the process was paused. A device that often
     /// sleeps would otherwise wait minutes before it repeats a lost request.
-    pub(super) fn record_timeout(&mut self, cx: &Context) {
-        let awake = cx.now.saturating_sub(self.created).saturating_sub(self.asleep);
+    pub(super) fn record_timeout(&mut self, now: Duration) {
+        let awake = now.saturating_sub(self.created).saturating_sub(self.asleep);
         let counts = self.timeouts < ALWAYS_COUNTED || awake >= seat_timeout(&self.op, self.timeouts);
         // A call that all seats have refused has no link, and its delay does not count as a timeout.
         self.timeouts = self.timeouts.saturating_add((counts && self.link.is_some()).into());
@@ -157,7 +158,7 @@ impl Call {
     }
 
     /// Replaces an error that says that nothing happened, if that only holds for the last try of a write.
-    pub(super) fn overall(&self, cx: &Context, outcome: Outcome) -> Outcome {
+    pub(super) fn overall(&self, rules: Rules, outcome: Outcome) -> Outcome {
         // An abandoned request may have put the entry in another generation.
         if matches!(outcome, Outcome::Erased { .. }) && self.tries.has_abandoned() {
             return Outcome::Failed { error: Error::LeaseEnded };
@@ -168,10 +169,10 @@ impl Call {
             }
             (Op::End { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => true,
             (_, Outcome::Failed { error: Error::StoreFull { .. } }) => {
-                self.tries.has_abandoned() && cx.rules.full_means_no_effect()
+                self.tries.has_abandoned() && rules.full_means_no_effect()
             }
             (_, Outcome::Value { won: false, entry, .. }) if !entry.is_permanent() => {
-                self.unbound.is_some_and(|number| number != self.number) && cx.rules.stray_puts_may_win()
+                self.unbound.is_some_and(|number| number != self.number) && rules.stray_puts_may_win()
             }
             _ => false,
         };
@@ -183,9 +184,9 @@ impl Call {
     }
 
     /// The operation for the next seat that executes it.
-    pub(super) fn next_try(&self, cx: &Context) -> Op {
+    pub(super) fn next_try(&self, rules: Rules) -> Op {
         let mut op = self.op.clone();
-        if !self.tries.is_empty() && cx.rules.retries_are_marked() {
+        if !self.tries.is_empty() && rules.retries_are_marked() {
             op.mark_retry();
         }
         op

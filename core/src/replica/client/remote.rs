@@ -18,9 +18,9 @@ use super::routing::{
 };
 use super::window::Window;
 use crate::replica::peers::{Electorate, Peers};
-use crate::replica::runtime::{Context, Event, Origin, Output, Timer, own_session};
+use crate::replica::runtime::{Context, Event, Origin, Output, Timer, Timers, own_session};
 use crate::replica::time::constants::remote::{MAX_HEAD_START, SPREAD, WATCH_DELAY};
-use crate::settings::millis;
+use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
 use crate::types::{CallId, Effect, Error, Generation, Lease, SESSIONS, SessionId};
@@ -85,7 +85,7 @@ impl Remote {
         timeout: Option<Duration>,
         seat: Option<usize>,
     ) {
-        if self.calls.len() >= request_limit(cx, &op) && call.0 < FIRST_INTERNAL {
+        if self.calls.len() >= request_limit(&cx.settings, &op) && call.0 < FIRST_INTERNAL {
             let error = Error::Overloaded { limit: cx.settings.max_requests as u64 };
             return cx.outbox.answer(Output::Reply { call, outcome: Outcome::Failed { error } });
         }
@@ -101,7 +101,7 @@ impl Remote {
             op => op,
         };
         let next_seat = seat.unwrap_or_else(|| first_seat(electorate, cx.me.incarnation().node, call, &op));
-        self.calls.insert(call, Call::new(cx, op, deadline, next_seat));
+        self.calls.insert(call, Call::new(cx.now, op, deadline, next_seat));
         self.send_to_next_seat(cx, electorate, call);
     }
 
@@ -202,7 +202,7 @@ impl Remote {
         // The seat times out slightly before this node does, so that it can report the reason.
         let patience = left.map(|left| left.saturating_sub((left / 10).min(MAX_HEAD_START)));
         let patience = patience.map(millis);
-        let mut op = call.next_try(cx);
+        let mut op = call.next_try(cx.rules);
         call.unbind_if_outrun(&mut op);
         cx.outbox.send(&[link], &Message::Request { number, op, patience });
         if let Some(dropped) = call.tries.open(link, number) {
@@ -271,7 +271,7 @@ impl Remote {
         for id in ids {
             if let Some(call) = self.calls.get_mut(&id)
                 && call.link.is_some_and(|link| cx.probes.is_slow(link))
-                && is_hedgeable(cx, &call.op, call.since)
+                && is_hedgeable(cx.now, &call.op, call.since)
                 && call.hedges + 1 < seats.len()
                 && call.unbound.is_none()
             {
@@ -285,16 +285,16 @@ impl Remote {
     /// Moves calls of any age away from seats that have no quorum, if another seat can take them.
     pub(crate) fn leave_stranded(&mut self, cx: &mut Context, electorate: &Electorate) {
         let ids = self.select(&mut |call| {
-            let serves = |link: &LinkId| !is_stranded(cx, *link, &call.op);
-            call.link.is_some_and(|link| is_stranded(cx, link, &call.op))
+            let serves = |link: &LinkId| !is_stranded(&cx.probes, *link, &call.op);
+            call.link.is_some_and(|link| is_stranded(&cx.probes, link, &call.op))
                 && electorate.claimant_links().iter().any(serves)
         });
         ids.into_iter().for_each(|id| self.send_to_next_seat(cx, electorate, id));
     }
 
     /// Records a gap between two inputs. Up to a heartbeat of it is normal.
-    pub(crate) fn discount_pause(&mut self, cx: &Context, gap: Duration) {
-        let pause = gap.saturating_sub(cx.settings.heartbeat);
+    pub(crate) fn discount_pause(&mut self, settings: &Settings, gap: Duration) {
+        let pause = gap.saturating_sub(settings.heartbeat);
         self.calls.iter_mut().for_each(|(_, call)| call.asleep = call.asleep.saturating_add(pause));
     }
 
@@ -309,7 +309,7 @@ impl Remote {
             if !electorate.may_vote() && call.repeat_in_place(cx) {
                 return cx.timers.set(cx.after(seat_timeout(&call.op, 0)), Timer::TryAnotherSeat(id));
             }
-            call.record_timeout(cx);
+            call.record_timeout(cx.now);
             self.send_to_next_seat(cx, electorate, id);
         }
     }
@@ -370,9 +370,9 @@ impl Remote {
         if self.window.is_active() {
             self.window.record_answer(id, call.is_prompt(cx));
         }
-        let outcome = call.overall(cx, outcome);
+        let outcome = call.overall(cx.rules, outcome);
         if let (Some(Call { op: Op::End { lease }, .. }), Outcome::Ended {}) =
-            (&self.remove_call(cx, id), &outcome)
+            (&self.remove_call(&mut cx.timers, id), &outcome)
         {
             self.skip_watch(cx, lease);
         }
@@ -414,12 +414,12 @@ impl Remote {
         }
     }
 
-    fn remove_call(&mut self, cx: &mut Context, id: CallId) -> Option<Call> {
+    fn remove_call(&mut self, timers: &mut Timers, id: CallId) -> Option<Call> {
         let call = self.calls.remove(&id)?;
         self.window.remove(id);
         call.tries.numbers().for_each(|number| _ = self.by_number.remove(&number));
-        cx.timers.cancel(Timer::TryAnotherSeat(id));
-        cx.timers.cancel(Timer::Call(id));
+        timers.cancel(Timer::TryAnotherSeat(id));
+        timers.cancel(Timer::Call(id));
         Some(call)
     }
 
@@ -432,7 +432,7 @@ impl Remote {
 
     /// Returns whether the call was in progress.
     pub(crate) fn cancel(&mut self, cx: &mut Context, id: CallId) -> bool {
-        let Some(call) = self.remove_call(cx, id) else { return false };
+        let Some(call) = self.remove_call(&mut cx.timers, id) else { return false };
         if let Some(link) = call.link {
             cx.outbox.send(&[link], &Message::Cancel { number: call.number });
         }
@@ -448,9 +448,9 @@ impl Remote {
         let mut taken = Vec::new();
         for id in calls {
             let is_from_handle = self.internal.remove(&id).is_none();
-            let Some(call) = self.remove_call(cx, id) else { continue };
+            let Some(call) = self.remove_call(&mut cx.timers, id) else { continue };
             cx.outbox.send(call.link.as_slice(), &Message::Cancel { number: call.number });
-            match call.next_try(cx) {
+            match call.next_try(cx.rules) {
                 Op::End { lease } if !is_from_handle => cx.emit(Event::Unused(lease)),
                 // A seat learns the end of every lease, so it needs no internal watch.
                 _ if !is_from_handle => {}
@@ -483,7 +483,7 @@ impl Remote {
     pub(crate) fn fail_all(&mut self, cx: &mut Context, error: &Error) {
         let calls = self.select(&mut |_| true);
         for call in calls {
-            self.remove_call(cx, call);
+            self.remove_call(&mut cx.timers, call);
             self.finish(cx, call, Outcome::Failed { error: error.clone() });
         }
     }

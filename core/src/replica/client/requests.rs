@@ -11,7 +11,8 @@ use super::walks::Start;
 use super::watches::{Seen, Watches};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Goal, Registers, Swap};
-use crate::replica::runtime::{Context, Event, Origin, Output, Timer};
+use crate::replica::runtime::{Context, Event, Origin, Outbox, Output, Timer, Timers};
+use crate::rules::Rules;
 use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
 use crate::types::{Bucket, CallId, Effect, Entry, Error, Key, KeyId, SessionId, first_perishable};
@@ -69,9 +70,9 @@ enum Waiting {
 }
 
 /// Whether a seat must not execute a repeated frame with this operation.
-fn runs_once(cx: &Context, op: &Op) -> bool {
+fn runs_once(rules: Rules, op: &Op) -> bool {
     match op {
-        Op::Put { id, within: None, turn: None, .. } => !id.is_claim() && cx.rules.bind_to_generation(),
+        Op::Put { id, within: None, turn: None, .. } => !id.is_claim() && rules.bind_to_generation(),
         Op::Put { within: None, .. } => false,
         op => writes_revision(op),
     }
@@ -104,12 +105,12 @@ impl Requests {
             return; // A duplicate of a request in progress.
         }
         if let Origin::Observer(link, number) = origin
-            && runs_once(cx, &op)
+            && runs_once(cx.rules, &op)
         {
             // A repeated frame would pass for a first try, although the original may have won or been refused.
             if self.last_swap.get(&link).is_some_and(|last| number <= *last) && cx.rules.retries_are_marked()
             {
-                return respond(cx, origin, Signal::SendAgain.into());
+                return respond(&mut cx.outbox, origin, Signal::SendAgain.into());
             }
             self.last_swap.insert(link, number);
         }
@@ -117,12 +118,12 @@ impl Requests {
             && self.last_refused.get(&link).is_some_and(|last| number <= *last)
             && cx.rules.full_means_no_effect()
         {
-            return respond(cx, origin, Signal::SendAgain.into());
+            return respond(&mut cx.outbox, origin, Signal::SendAgain.into());
         }
         let upload = upload_size(origin, &op);
         if upload > 0 && self.uploads >= MIN_UPLOADS.max(registers.records().size.quota / 2) {
             let error = Error::Overloaded { limit: self.waiting.len() as u64 };
-            return respond(cx, origin, Outcome::Failed { error });
+            return respond(&mut cx.outbox, origin, Outcome::Failed { error });
         }
         cx.counters.requests += 1;
         cx.counters.gets += u64::from(matches!(op, Op::Get { .. }));
@@ -132,7 +133,7 @@ impl Requests {
             Err(outcome) => {
                 let outcome = self.overall(origin, *outcome);
                 self.repeated.retain(|other| *other != origin);
-                return respond(cx, origin, outcome);
+                return respond(&mut cx.outbox, origin, outcome);
             }
         };
         if let (Some(timeout), Some(timer)) = (timeout, timer_of(origin)) {
@@ -172,7 +173,7 @@ impl Requests {
             let why = "this node has no seat, so it cannot answer requests: connect to a seat".into();
             return Err(Error::Refused { why });
         }
-        if self.waiting.len() >= request_limit(cx, op) {
+        if self.waiting.len() >= request_limit(&cx.settings, op) {
             return Err(Error::Overloaded { limit: cx.settings.max_requests as u64 });
         }
         Ok(())
@@ -208,17 +209,17 @@ impl Requests {
                 Ok(Action::Decide(lease.end(), Goal::End(Entry::of_end())))
             }
             Op::Watch { id, after } => {
-                check_size(cx, &id).map_err(failed)?;
+                check_size(&cx.settings, &id).map_err(failed)?;
                 Ok(Action::Watch(id, Seen { version: after, revision: u64::MAX }))
             }
             Op::WatchRevision { id, after } => {
-                check_size(cx, &id).map_err(failed)?;
+                check_size(&cx.settings, &id).map_err(failed)?;
                 let version = Version { generation: after.generation, valued: true };
                 Ok(Action::Watch(id, Seen { version, revision: after.revision }))
             }
             Op::Changes { bucket, prefix, after } => {
                 let key = Key::new(&prefix).map_err(failed)?;
-                check_size(cx, &KeyId::new(bucket.clone(), key)).map_err(failed)?;
+                check_size(&cx.settings, &KeyId::new(bucket.clone(), key)).map_err(failed)?;
                 Ok(Action::Walk(bucket, prefix, Start::Changes(after)))
             }
             Op::Peek { id } => Err(Box::new(listing::peek(registers.records(), &id))),
@@ -339,7 +340,7 @@ impl Requests {
             if let Some(timer) = timer_of(origin) {
                 cx.timers.cancel(timer);
             }
-            respond(cx, origin, outcome);
+            respond(&mut cx.outbox, origin, outcome);
         }
     }
 
@@ -353,14 +354,14 @@ impl Requests {
     /// Removes a request with its timer, watch and share in an attempt. Returns whether it was in progress.
     fn abandon(
         &mut self,
-        cx: &mut Context,
+        timers: &mut Timers,
         registers: &mut Registers,
         watches: &mut Watches,
         origin: Origin,
     ) -> bool {
         let Some(waiting) = self.remove(origin) else { return false };
         if let Some(timer) = timer_of(origin) {
-            cx.timers.cancel(timer);
+            timers.cancel(timer);
         }
         match waiting {
             Waiting::Backup | Waiting::Clock | Waiting::Scan(_) => {}
@@ -385,11 +386,11 @@ impl Requests {
             && registers.records().size.quota < u64::MAX
         {
             if let Some(error) = registers.refusal(id, origin) {
-                respond(cx, origin, Outcome::Failed { error });
+                respond(&mut cx.outbox, origin, Outcome::Failed { error });
             }
             self.refuse_duplicates(origin);
         }
-        self.abandon(cx, registers, watches, origin);
+        self.abandon(&mut cx.timers, registers, watches, origin);
     }
 
     pub(crate) fn time_out(
@@ -400,8 +401,8 @@ impl Requests {
         watches: &mut Watches,
         origin: Origin,
     ) {
-        if self.abandon(cx, registers, watches, origin) {
-            respond(cx, origin, Outcome::Failed { error: electorate.timed_out() });
+        if self.abandon(&mut cx.timers, registers, watches, origin) {
+            respond(&mut cx.outbox, origin, Outcome::Failed { error: electorate.timed_out() });
         }
     }
 
@@ -417,7 +418,7 @@ impl Requests {
         self.last_refused.remove(&link);
         let is_dropped = |origin: &Origin| matches!(origin, Origin::Observer(other, _) if *other == link);
         for origin in self.waiting.keys().copied().filter(is_dropped).gather_keys() {
-            self.abandon(cx, registers, watches, origin);
+            self.abandon(&mut cx.timers, registers, watches, origin);
         }
     }
 
@@ -432,8 +433,8 @@ impl Requests {
         let own = |origin: &&Origin| matches!(origin, Origin::Own(_));
         let calls: Vec<Origin> = self.waiting.keys().filter(own).copied().gather_keys();
         for origin in calls {
-            self.abandon(cx, registers, watches, origin);
-            respond(cx, origin, Outcome::Failed { error: error.clone() });
+            self.abandon(&mut cx.timers, registers, watches, origin);
+            respond(&mut cx.outbox, origin, Outcome::Failed { error: error.clone() });
         }
     }
 }
@@ -448,12 +449,12 @@ pub(crate) fn timer_of(origin: Origin) -> Option<Timer> {
 }
 
 /// Sends an outcome to the request's origin.
-pub(crate) fn respond(cx: &mut Context, origin: Origin, mut outcome: Outcome) {
+pub(crate) fn respond(outbox: &mut Outbox, origin: Origin, mut outcome: Outcome) {
     remove_skips(&mut outcome);
     match origin {
-        Origin::Own(call) => cx.outbox.answer(Output::Reply { call, outcome }),
+        Origin::Own(call) => outbox.answer(Output::Reply { call, outcome }),
         Origin::Observer(link, number) => {
-            cx.outbox.send(&[link], &Message::Response { number, outcome });
+            outbox.send(&[link], &Message::Response { number, outcome });
         }
         Origin::Cluster => {}
     }

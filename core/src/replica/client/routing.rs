@@ -5,9 +5,11 @@ use std::time::Duration;
 use super::profile::{Hedging, Needs, Start, profile};
 use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, FRAME, Origin, slow_link_time};
+use crate::replica::time::Probes;
 use crate::replica::time::constants::routing::{
     MAX_GROWTH, SEAT_TIMEOUT, SETTLED_AFTER, WAIT_TIMEOUT, WATCH_TIMEOUT,
 };
+use crate::settings::Settings;
 use crate::transport::LinkId;
 use crate::types::{CallId, Error, NodeId, SESSIONS};
 use crate::wire::{Op, Outcome, Report};
@@ -112,8 +114,8 @@ pub(crate) fn seat_of_cursor(peers: &Peers, op: &Op) -> Option<usize> {
 }
 
 /// Whether the seat on a link lacks a quorum that the operation needs. Watches change seats by themselves.
-pub(super) fn is_stranded(cx: &Context, link: LinkId, op: &Op) -> bool {
-    cx.probes.is_stranded(link) && matches!(profile(op).needs, Needs::Quorum | Needs::Turn)
+pub(super) fn is_stranded(probes: &Probes, link: LinkId, op: &Op) -> bool {
+    probes.is_stranded(link) && matches!(profile(op).needs, Needs::Quorum | Needs::Turn)
 }
 
 /// The first index from `next` on, modulo the number of links, whose seat is healthy, or else at least has a quorum.
@@ -126,7 +128,7 @@ pub(super) fn best_seat(cx: &Context, links: &[LinkId], next: usize, op: &Op, ha
     let (mut distant, mut avoided) = (None, None);
     for index in (0..links.len()).map(|step| next.wrapping_add(step)) {
         match links[index % links.len()] {
-            link if is_stranded(cx, link, op) => {}
+            link if is_stranded(&cx.probes, link, op) => {}
             link if avoids(link) => avoided = avoided.or(Some(index)),
             link if prefers_near && cx.probes.is_detour(link) => distant = distant.or(Some(index)),
             _ => return index,
@@ -143,8 +145,8 @@ fn value_length(op: &Op) -> usize {
 }
 
 /// Whether a request that was sent at `since` should leave its seat if that is slow.
-pub(super) fn is_hedgeable(cx: &Context, op: &Op, since: Duration) -> bool {
-    let is_recent = || cx.now.saturating_sub(since) < SETTLED_AFTER;
+pub(super) fn is_hedgeable(now: Duration, op: &Op, since: Duration) -> bool {
+    let is_recent = || now.saturating_sub(since) < SETTLED_AFTER;
     match profile(op).hedging {
         Hedging::Never => false,
         Hedging::Always if value_length(op) <= FRAME => true,
@@ -154,8 +156,8 @@ pub(super) fn is_hedgeable(cx: &Context, op: &Op, since: Duration) -> bool {
 
 /// How many requests may be in progress when this one starts. Watches and lock waiters must not crowd out reads and
 /// writes, and nothing may crowd out renewals.
-pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
-    let limit = cx.settings.max_requests;
+pub(super) fn request_limit(settings: &Settings, op: &Op) -> usize {
+    let limit = settings.max_requests;
     limit.saturating_add(match op {
         op if waits_by_design(op) => 0,
         op if is_renewal(op) => limit,

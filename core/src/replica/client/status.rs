@@ -27,7 +27,7 @@ pub(crate) fn current(cx: &Context, membership: &Membership, peers: &Peers) -> S
     let is_known = cx.me.seat.is_some() && membership.cluster_id().is_some();
     // A new store does not count until its state transfer is complete and it can vote.
     let votes = |own| !is_known || electorate.may_vote() || membership.held_previously(own, cx.me.store);
-    let is_contested = peers.is_contested(cx, membership);
+    let is_contested = peers.is_contested(&cx.me, membership);
     let state = |seat| match (cx.me.seat, membership.roster().holder(seat)) {
         (Some(own), _) if own == seat && is_contested => SeatState::Connected,
         (Some(own), _) if own == seat && !waits => {

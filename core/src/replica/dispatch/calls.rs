@@ -88,19 +88,23 @@ impl Replica {
             return;
         }
         if let Op::Combine {} = request.op {
-            return client::respond(&mut self.cx, request.origin, Signal::MayCombine.into());
+            return client::respond(&mut self.cx.outbox, request.origin, Signal::MayCombine.into());
         }
         let Some(request) = self.handle_mail(request) else { return };
         let (cx, origin) = (&mut self.cx, request.origin);
         if matches!(request.op, Op::Status {}) && cx.me.seat.is_some() {
             let status = status::current(cx, &self.membership, &self.peers);
-            return client::respond(cx, origin, Outcome::Status { status });
+            return client::respond(&mut cx.outbox, origin, Outcome::Status { status });
         }
         if let Origin::Observer(link, _) = origin {
             if self.membership.waits(cx.rules, &cx.me) {
                 let why =
                     "this node is waiting for a seat and cannot serve requests: use another node".into();
-                return client::respond(cx, origin, Outcome::Failed { error: Error::Refused { why } });
+                return client::respond(
+                    &mut cx.outbox,
+                    origin,
+                    Outcome::Failed { error: Error::Refused { why } },
+                );
             }
             let electorate = self.peers.electorate();
             // An observer repeats a waiting put to find out whether it should stay here.
@@ -108,7 +112,7 @@ impl Replica {
                 && !(electorate.may_vote() && electorate.has_quorum())
                 && self.requests.has(origin)
             {
-                return client::respond(cx, origin, Signal::SendAgain.into());
+                return client::respond(&mut cx.outbox, origin, Signal::SendAgain.into());
             }
             if !client::is_local(&request.op) {
                 self.peers.send_catching_up(cx, &self.membership, link);

@@ -24,7 +24,7 @@ impl Replica {
         cx.outbox.send(links, &Message::Heartbeat { number, relay: Vec::new() });
         // Before the bootstrap and between rosters no peer replies, and this store's disk stands for theirs.
         if let Some(seat) = cx.me.seat {
-            cx.send_to_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) });
+            cx.send_to_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(&cx.settings) });
         }
     }
 

@@ -44,7 +44,13 @@ impl Replica {
             Event::LinkLost(link, hello, since) => self.handle_link_lost(link, hello.as_ref(), since),
             Event::PeerLacksRoster(link) => {
                 if let Some(hello) = self.peers.hello(link) {
-                    bootstrap::send_rosters(cx, &self.membership, self.registers.records(), link, hello);
+                    bootstrap::send_rosters(
+                        &mut cx.outbox,
+                        &self.membership,
+                        self.registers.records(),
+                        link,
+                        hello,
+                    );
                 }
                 // Until it was in a cluster, that seat ignored the heartbeats of sessions that are being opened.
                 self.sessions.seats_changed(cx, electorate);
@@ -85,14 +91,14 @@ impl Replica {
     }
 
     fn handle_learned(&mut self, slot: Slot, generation: Generation) {
-        self.registers.relay_decision(&mut self.cx, self.peers.electorate(), slot, generation);
+        self.registers.relay_decision(&mut self.cx.outbox, self.peers.electorate(), slot, generation);
         let (cx, records) = (&mut self.cx, &self.registers.table.records);
         let stamp = records.learned(slot, generation).and_then(Entry::stamp);
         if let Some(stamp) = stamp {
             if stamp.is_tombstone {
                 self.registers.undecided.add_new(cx, slot, stamp.revision, 0);
             } else if let Some(session) = records.id(slot).and_then(SessionId::of_state) {
-                expiry::start_timer(cx, &mut self.store.ttl_timers, records, session);
+                expiry::start_timer(&cx.me, &mut self.store.ttl_timers, records, session);
             }
         } else if let Some(session) = records.lease_of_end(slot).and_then(|lease| lease.session()) {
             self.store.ttl_timers.remove(session);
@@ -129,7 +135,7 @@ impl Replica {
     fn retire(&mut self, retired: &Retired) {
         self.registers.learner(&mut self.cx).retire(retired);
         for page in &retired.pages {
-            self.sessions.check_ends(&self.cx, self.registers.records(), page);
+            self.sessions.check_ends(&self.cx.me, self.registers.records(), page);
         }
     }
 
@@ -169,7 +175,7 @@ impl Replica {
         if cx.rules.grace_from_take_over() {
             self.detector.restart_grace(cx);
             if has_other_stores {
-                self.detector.outwait_overlap(cx);
+                self.detector.outwait_overlap(&cx.settings);
             }
         }
         self.peers.review(cx, membership);
@@ -182,7 +188,7 @@ impl Replica {
         let (cx, electorate, records) = (&mut self.cx, self.peers.electorate(), self.registers.records());
         self.detector.linked(cx, hello.incarnation());
         let Some(claim) = hello.claim else { return self.report_isolation(link) };
-        bootstrap::send_rosters(cx, &self.membership, records, link, hello);
+        bootstrap::send_rosters(&mut cx.outbox, &self.membership, records, link, hello);
         if electorate.own() != Some(claim.seat) {
             self.registers.attempts.resend_to(cx, records, link);
         }

@@ -114,7 +114,7 @@ impl Replica {
         }
         if self.peers.refuses_store(cx, &self.membership, &hello) {
             // The peer has to learn who holds its seat, or it would retry for ever.
-            bootstrap::send_rosters(cx, &self.membership, self.registers.records(), link, &hello);
+            bootstrap::send_rosters(&mut cx.outbox, &self.membership, self.registers.records(), link, &hello);
         }
         self.peers.greet(cx, &mut self.membership, link, hello);
     }
@@ -209,7 +209,7 @@ impl Replica {
         self.cx.record_catching_up(link);
         if self.forwards_calls() {
             self.remote.avoid_catching_up(&mut self.cx, &self.peers, link);
-        } else if let Some(seat) = self.peers.held_seat(&self.cx, &self.membership, link) {
+        } else if let Some(seat) = self.peers.held_seat(self.cx.rules, &self.membership, link) {
             // That seat drops what is forwarded to it, so this one proposes it itself.
             self.registers.attempts.home_lost(&self.registers.table.records, seat);
         }
@@ -226,7 +226,7 @@ impl Replica {
 
     /// The seat for which a peer may send this message, if any. A peer has none before its Hello is accepted.
     fn authorised_seat(&self, link: LinkId, message: &Message) -> Option<Seat> {
-        let held = self.peers.held_seat(&self.cx, &self.membership, link);
+        let held = self.peers.held_seat(self.cx.rules, &self.membership, link);
         // When a room's only seat moves, its previous holder is the only source of decisions.
         let is_decision = || matches!(message, Message::Chosen { .. } | Message::Stale { .. });
         let may_inherit = cfg!(feature = "rooms") && self.cx.rules.learn_from_predecessor();
@@ -256,7 +256,7 @@ impl Replica {
         if let Some(peer) = self.peers.hello(link)
             && let Some(claim) = peer.claim
             && (membership.is_member(&cx.me) || membership.waits(cx.rules, &cx.me))
-            && self.peers.held_seat(cx, membership, link).is_some()
+            && self.peers.held_seat(cx.rules, membership, link).is_some()
             && !bootstrap::is_far_behind(membership, peer)
         {
             #[cfg(feature = "rooms")]

@@ -99,7 +99,7 @@ impl Replica {
                 Outcome::report(&Health {
                     seat,
                     is_stalled: self.stall.is_stalled(),
-                    not_voting: self.peers.not_voting(&self.cx, &self.membership),
+                    not_voting: self.peers.not_voting(&self.cx.me, &self.membership),
                     comparisons: self.digests.report(),
                 })
             }
@@ -111,7 +111,7 @@ impl Replica {
             }
             _ => return false,
         };
-        client::respond(&mut self.cx, *origin, outcome);
+        client::respond(&mut self.cx.outbox, *origin, outcome);
         true
     }
 }

@@ -91,7 +91,7 @@ impl Replica {
             Input::Leave => {
                 self.sessions.end_all(cx, &Error::Closed);
                 self.mailboxes.close_ended(cx, &mut self.sessions);
-                self.peers.send_goodbye(cx);
+                self.peers.send_goodbye(&mut cx.outbox);
                 self.stop(Error::Closed);
             }
         }

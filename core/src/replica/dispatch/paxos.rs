@@ -24,7 +24,7 @@ impl Replica {
         let needs_no_vote = matches!(message, group!(decision)) && !matches!(message, Message::Voted { .. });
         let may_handle = needs_no_vote
             || self.peers.electorate().votes_on(id)
-            || bootstrap::helps_finish(&self.cx, &self.membership, self.registers.records(), message);
+            || bootstrap::helps_finish(self.cx.rules, &self.membership, self.registers.records(), message);
         match (&*message, from.link) {
             (Message::Forward { .. }, Some(link)) if !may_handle => {
                 self.peers.send_catching_up(&mut self.cx, &self.membership, link);

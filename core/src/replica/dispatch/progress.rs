@@ -78,7 +78,7 @@ impl Replica {
     pub(in crate::replica) fn publish(&mut self) {
         self.watches.notify_all(&mut self.cx, self.peers.electorate(), &mut self.registers, &self.catch_up);
         self.drive_sync();
-        self.sessions.publish(&mut self.cx);
+        self.sessions.publish(&mut self.cx.outbox);
         self.mailboxes.close_ended(&mut self.cx, &mut self.sessions);
     }
 }

@@ -23,7 +23,9 @@ impl Replica {
             return; // An observer has no acceptor, and learns nothing.
         }
         if message.is_query()
-            && from.link.is_some_and(|link| !self.peers.is_in_same_epoch(&self.cx, &self.membership, link))
+            && from
+                .link
+                .is_some_and(|link| !self.peers.is_in_same_epoch(self.cx.rules, &self.membership, link))
         {
             return; // One of the two has not learned the latest roster yet.
         }
@@ -34,7 +36,7 @@ impl Replica {
         {
             return;
         }
-        if !self.pause.admit(&self.cx, from, message) {
+        if !self.pause.admit(self.cx.rules, from, message) {
             return;
         }
         match (&*message, from.link) {
@@ -146,7 +148,14 @@ impl Replica {
                 self.detector.handle_relayed(cx, electorate, link, granted);
             }
             Message::RelayedHeartbeatAck { incarnation, number, terms } => {
-                failure_detector::handle_relayed_ack(cx, &self.peers, seat, incarnation, number, terms);
+                failure_detector::handle_relayed_ack(
+                    &mut cx.outbox,
+                    &self.peers,
+                    seat,
+                    incarnation,
+                    number,
+                    terms,
+                );
             }
             Message::SuspicionQuery { query, incarnation } => {
                 self.detector.handle_query(cx, &self.peers, link, query, incarnation);
@@ -189,7 +198,7 @@ impl Replica {
             }
             Message::Fetch { registers: ref mut wanted } => {
                 let first = wanted.first().map(|register| register.id.clone());
-                catch_up::handle_fetch(cx, registers.records(), link, take(wanted));
+                catch_up::handle_fetch(&mut cx.outbox, registers.records(), link, take(wanted));
                 first
                     .inspect(|id| registers.attempts.resend_revision(cx, &registers.table.records, id, from));
             }
@@ -206,7 +215,7 @@ impl Replica {
             }
             Message::Compare { pass, after, upto } => {
                 let is_loaded = self.catch_up.is_loaded(cx.now);
-                let page = digests::page(cx, &registers.table, pass, after, upto, is_loaded);
+                let page = digests::page(&cx.settings, &registers.table, pass, after, upto, is_loaded);
                 cx.outbox.send(&[link], &Message::Digests { page });
             }
             Message::Digests { ref page } => self.handle_digests(link, page),
@@ -225,7 +234,7 @@ impl Replica {
     pub(super) fn merge_ended(&mut self, ended: &[EndedLeases]) -> bool {
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         let is_merged = !cx.rules.catch_up_with_ends() || registers.learner(cx).merge_ended(ended);
-        ended.iter().for_each(|row| self.sessions.check_ends(cx, registers.records(), &row.page));
+        ended.iter().for_each(|row| self.sessions.check_ends(&cx.me, registers.records(), &row.page));
         is_merged
     }
 

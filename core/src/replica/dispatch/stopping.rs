@@ -27,7 +27,7 @@ impl Replica {
             true => CloseReason::Leaving,
             false => CloseReason::Refused(format!("this seat has stopped: {error}")),
         };
-        self.peers.close_all(&mut self.cx, &reason);
+        self.peers.close_all(&mut self.cx.outbox, &reason);
         self.registers.attempts.clear(&mut self.registers.table.records);
         self.cx.events.clear();
         match error {

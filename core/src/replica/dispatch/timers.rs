@@ -29,8 +29,8 @@ impl Replica {
         } else if was_paused {
             // Peers only seemed silent, because this process was not listening.
             self.detector.record_resumed(cx);
-            self.peers.discount_pause(cx, elapsed);
-            self.remote.discount_pause(cx, elapsed);
+            self.peers.discount_pause(cx.now, elapsed);
+            self.remote.discount_pause(&cx.settings, elapsed);
             cx.pace.discount_pause(elapsed);
             self.stall.discount_pause(elapsed);
             cx.probes.record_resumed(cx.now);
@@ -111,12 +111,12 @@ impl Replica {
         let cx = &mut self.cx;
         self.spare.tick(cx, &self.membership, &self.peers);
         self.transfer.request_states(cx, &self.membership, &self.peers);
-        self.snapshots.expire(cx);
+        self.snapshots.expire(&cx.outbox);
         self.sessions.end_episodes(cx);
         self.detector.prune(cx, &self.registers);
         expiry::prune(&mut self.store.ttl_timers, &self.registers);
         self.registers.expire_places(cx, self.peers.electorate());
-        self.registers.relay_ends(cx, self.peers.electorate());
+        self.registers.relay_ends(&mut cx.outbox, self.peers.electorate());
         self.remote.leave_stranded(cx, self.peers.electorate());
         self.requests.scans.tick(cx, self.peers.electorate());
         self.watches.walks.tick(cx);

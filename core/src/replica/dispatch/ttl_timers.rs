@@ -33,7 +33,7 @@ impl Replica {
     }
 
     pub(super) fn send_timers(&mut self, link: LinkId, after: Option<SessionId>) {
-        let page = self.store.ttl_timers.page(&self.cx, after);
+        let page = self.store.ttl_timers.page(&self.cx.settings, after);
         self.cx.outbox.send(&[link], &page);
     }
 

@@ -29,6 +29,7 @@ use crate::codec::encode;
 use crate::replica::registers::{Records, Table};
 use crate::replica::runtime::{Context, Page};
 use crate::replica::time::constants::digests::{PAUSE, REPEAT_AFTER};
+use crate::settings::Settings;
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Comparison, Entry, KeyId, Register, Roster, fnv_of};
 use crate::wire::{Claim, Digest, DigestPage, Message};
@@ -211,7 +212,7 @@ fn differs(records: &Records, theirs: &Digest) -> bool {
 
 /// One page of the digests of this store's changes after number `after`, up to number `upto`.
 pub(crate) fn page(
-    cx: &Context,
+    settings: &Settings,
     table: &Table,
     pass: u64,
     after: u64,
@@ -220,7 +221,7 @@ pub(crate) fn page(
 ) -> DigestPage {
     // A store that has lost writes has not reached `upto`, and will use those numbers again.
     let upto = upto.min(table.journal.last_change());
-    let (mut capacity, mut items, mut reached) = (Page::new(&cx.settings), Vec::new(), after);
+    let (mut capacity, mut items, mut reached) = (Page::new(settings), Vec::new(), after);
     for record in table.records.changed_after(after).take_while(|record| record.last_change() <= upto) {
         let entry = table.records.state_of(record).1.filter(|_| is_compared(record.id()));
         // Values and vacant keys count too, because the page also limits the work of one cycle.

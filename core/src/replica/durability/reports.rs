@@ -122,7 +122,7 @@ pub(crate) fn report(
 ) -> Option<Message> {
     let records = registers.records();
     let Message::RevisedPage { more, items: changes, ended, revisions, .. } =
-        registers.table.journal.learned_page(cx, records, after)
+        registers.table.journal.learned_page(&cx.settings, records, after)
     else {
         return None;
     };

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use crate::codec::{Malformed, decode, encode};
 use crate::replica::registers::{KEYS_PER_BATCH, Records};
-use crate::replica::runtime::{Context, Page};
+use crate::replica::runtime::{Context, Identity, Page};
 use crate::rules::Rules;
-use crate::settings::millis;
+use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map, Set};
 use crate::storage::Record;
 use crate::types::{Lease, SessionId};
@@ -129,8 +129,8 @@ impl TtlTimers {
     }
 
     /// The reply to a [`Message::AskTimers`].
-    pub(crate) fn page(&self, cx: &Context, after: Option<SessionId>) -> Message {
-        let mut page = Page::new(&cx.settings);
+    pub(crate) fn page(&self, settings: &Settings, after: Option<SessionId>) -> Message {
+        let mut page = Page::new(settings);
         let rest = self.due.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
         let timers = rest.filter_map(|(session, due)| due.to_wire(*session));
         Message::Timers {
@@ -172,13 +172,13 @@ impl TtlTimers {
         if is_stopping || self.dirty.len() >= KEYS_PER_BATCH {
             return unsaved > 0;
         }
-        unsaved >= MIN_INTERVAL && (has_batch || unsaved >= self.idle_interval(cx))
+        unsaved >= MIN_INTERVAL && (has_batch || unsaved >= self.idle_interval(&cx.me))
     }
 
-    fn idle_interval(&self, cx: &Context) -> u64 {
+    fn idle_interval(&self, me: &Identity) -> u64 {
         let until_expiry = self.queue.first().map_or(0, |(at, _)| at.saturating_sub(self.now()));
         let interval = (until_expiry / SAVES_UNTIL_EXPIRY).clamp(IDLE_INTERVALS.0, IDLE_INTERVALS.1);
-        let has_restarted = cx.me.boot > 1;
+        let has_restarted = me.boot > 1;
         if has_restarted { interval.min(millis(self.counted) / SAVES_PER_UPTIME) } else { interval }
     }
 

@@ -9,7 +9,7 @@ use crate::replica::client::Watches;
 use crate::replica::durability::{TtlTimers, revision_of};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Goal, Records, Registers, Swap};
-use crate::replica::runtime::{Context, Origin};
+use crate::replica::runtime::{Context, Identity, Origin};
 use crate::replica::time::constants::expiry::REVIEW_INTERVAL;
 use crate::settings::millis;
 use crate::sorted::Gather;
@@ -59,7 +59,7 @@ impl Expiry {
                     None => timers.remove(session),
                 }
             } else {
-                start_timer(cx, timers, registers.records(), session);
+                start_timer(&cx.me, timers, registers.records(), session);
             }
         }
     }
@@ -87,14 +87,14 @@ impl Expiry {
 }
 
 /// Gives the current revision of a session's state its whole TTL.
-pub(crate) fn start_timer(cx: &Context, timers: &mut TtlTimers, records: &Records, session: SessionId) {
+pub(crate) fn start_timer(me: &Identity, timers: &mut TtlTimers, records: &Records, session: SessionId) {
     if records.has_ended(&session.lease()) {
         return;
     }
     let record = records.by_id(&session.state_key());
     let state = record.and_then(|record| record.held().newest_learned());
     let ttl = state.map_or(*TTLS.start(), |state| SessionInfo::of(state).ttl);
-    let is_home = record.is_some_and(|record| Some(records.home(record)) == cx.me.seat);
+    let is_home = record.is_some_and(|record| Some(records.home(record)) == me.seat);
     // One more millisecond rounds the margin up.
     let lifetime = millis(ttl + SessionInfo::margin(ttl)) + if is_home { 1 } else { STAGGER };
     timers.set(session, state.map(Entry::revision), timers.after(lifetime));
@@ -104,7 +104,7 @@ fn ensure_timer(cx: &Context, timers: &mut TtlTimers, records: &Records, lease: 
     if let Some(session) =
         lease.session().filter(|session| session.has_ttl() && timers.get(*session).is_none())
     {
-        start_timer(cx, timers, records, session);
+        start_timer(&cx.me, timers, records, session);
     }
 }
 
@@ -113,7 +113,7 @@ pub(crate) fn adopt(cx: &Context, timers: &mut TtlTimers, records: &Records, clo
     let (session, revision) = (theirs.session, Some(theirs.revision));
     let at = timers.after(theirs.at.saturating_sub(clock));
     if timers.get(session).is_none() && revision_of(records, session).is_some() {
-        start_timer(cx, timers, records, session);
+        start_timer(&cx.me, timers, records, session);
     }
     // A smaller difference is the stagger, which should stay.
     let is_earlier = |own: u64| at.saturating_add(2 * STAGGER) < own;

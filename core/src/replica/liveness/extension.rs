@@ -24,6 +24,7 @@ use crate::codec::{decode, encode};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Goal, Records, Registers};
 use crate::replica::runtime::{Context, Origin};
+use crate::rules::Rules;
 use crate::settings::Settings;
 use crate::types::{Bucket, Entry, Incarnation, Key, KeyId, Lease, SessionId};
 use crate::wire::Terms;
@@ -109,11 +110,11 @@ impl Episode {
     }
 
     /// Whether this store has learned the episode's entry. That of an earlier episode may end at any time.
-    fn is_decided(self, cx: &Context, records: &Records, incarnation: Incarnation, by_change: u64) -> bool {
+    fn is_decided(self, rules: Rules, records: &Records, incarnation: Incarnation, by_change: u64) -> bool {
         let record = records.by_id(&self.key(incarnation)).filter(|record| record.last_change() <= by_change);
         let held = record.map(|record| record.held());
         held.and_then(|held| held.learned(held.generation())).is_some_and(|entry| {
-            entry.leases == self.lease(incarnation).as_slice() || !cx.rules.grants_match_the_episode()
+            entry.leases == self.lease(incarnation).as_slice() || !rules.grants_match_the_episode()
         })
     }
 }
@@ -123,9 +124,9 @@ fn key(encoded: Vec<u8>) -> KeyId {
 }
 
 /// Session times other than the defaults are the user's choice.
-pub(super) fn is_enabled(cx: &Context) -> bool {
+pub(super) fn is_enabled(settings: &Settings) -> bool {
     let Settings { session_grace, suspend_after, .. } = Settings::default();
-    (cx.settings.session_grace, cx.settings.suspend_after) == (session_grace, suspend_after)
+    (settings.session_grace, settings.suspend_after) == (session_grace, suspend_after)
 }
 
 /// A heartbeat, and how much later it counts at this seat.
@@ -152,11 +153,11 @@ pub(crate) fn grant(
     number: u64,
 ) -> Granted {
     let (asked, mut level) = (Episode::of_heartbeat(number), Level::NONE);
-    if asked.level > Level::NONE && is_enabled(cx) && electorate.hears_sessions(cx) {
+    if asked.level > Level::NONE && is_enabled(&cx.settings) && electorate.hears_sessions(cx) {
         let permanent = Level::MAX.and_lower().rev().map(|level| Episode { level, number: 0 });
         let by_change = electorate.overlap(cx).map_or(u64::MAX, |overlap| overlap.last_change);
         let is_decided =
-            |episode: &Episode| episode.is_decided(cx, registers.records(), incarnation, by_change);
+            |episode: &Episode| episode.is_decided(cx.rules, registers.records(), incarnation, by_change);
         if let Some(decided) = std::iter::once(asked).chain(permanent).find(is_decided) {
             // The acknowledgement waits for this write.
             registers.table.write_now(&decided.key(incarnation));

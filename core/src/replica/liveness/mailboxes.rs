@@ -14,7 +14,7 @@ use super::sessions::Sessions;
 use crate::replica::client::{respond, timer_of};
 use crate::replica::peers::Peers;
 use crate::replica::registers::Records;
-use crate::replica::runtime::{Context, Origin, Timer};
+use crate::replica::runtime::{Context, Origin, Timer, Timers};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{CallId, Effect, Error, SessionId, Value};
@@ -108,16 +108,20 @@ impl Mailboxes {
         }
         let (size, limit) = (mail.value.cbor().len(), cx.settings.max_value);
         if records.has_ended(&mail.to.lease()) {
-            return respond(cx, origin, failed(Error::LeaseEnded));
+            return respond(&mut cx.outbox, origin, failed(Error::LeaseEnded));
         } else if mail.to.has_ttl() {
             let why = "a TTL session belongs to no node, so it cannot receive messages".into();
-            return respond(cx, origin, failed(Error::Refused { why }));
+            return respond(&mut cx.outbox, origin, failed(Error::Refused { why }));
         } else if size > limit {
             let (size, limit) = (size as u64, limit as u64);
-            return respond(cx, origin, failed(Error::TooLarge { what: "message".into(), size, limit }));
+            return respond(
+                &mut cx.outbox,
+                origin,
+                failed(Error::TooLarge { what: "message".into(), size, limit }),
+            );
         } else if self.sent.len() >= cx.settings.max_requests {
             let limit = cx.settings.max_requests as u64;
-            return respond(cx, origin, failed(Error::Overloaded { limit }));
+            return respond(&mut cx.outbox, origin, failed(Error::Overloaded { limit }));
         }
         if let (Some(timeout), Some(timer)) = (timeout, timer_of(origin)) {
             cx.timers.set(cx.after(timeout), timer);
@@ -220,7 +224,7 @@ impl Mailboxes {
                 sent.receiver = receiver;
             }
             if let Some(receiver) = receiver {
-                respond(cx, receiver, Outcome::Received { number, from, value });
+                respond(&mut cx.outbox, receiver, Outcome::Received { number, from, value });
             }
         }
         if mailbox.receivers.is_empty() && mailbox.messages.is_empty() {
@@ -231,7 +235,7 @@ impl Mailboxes {
     /// Registers a call that waits for the next message to the local session `n`.
     pub(crate) fn receive(&mut self, cx: &mut Context, sessions: &Sessions, receiver: Origin, n: u64) {
         if !sessions.is_open(n) {
-            return respond(cx, receiver, failed(Error::LeaseEnded));
+            return respond(&mut cx.outbox, receiver, failed(Error::LeaseEnded));
         }
         self.open.entry(n).or_default().receivers.push_back(receiver);
         self.hand_out(cx, n);
@@ -246,36 +250,36 @@ impl Mailboxes {
             let answer = value.map(|value| Outcome::Answered { value: Some(value) });
             self.finish(cx, origin, answer.unwrap_or_else(unanswered));
         }
-        respond(cx, receiver, Outcome::Answered { value: None });
+        respond(&mut cx.outbox, receiver, Outcome::Answered { value: None });
     }
 
     /// Reports a message's outcome to its sender.
     fn finish(&mut self, cx: &mut Context, origin: Origin, outcome: Outcome) {
-        if self.forget(cx, origin).is_none() {
+        if self.forget(&mut cx.timers, origin).is_none() {
             return;
         }
         match (origin, &outcome) {
             (Origin::Observer(link, _), Outcome::Answered { value: Some(_) })
                 if self.pacing.held(link) >= MAX_QUEUED_ANSWER_BYTES =>
             {
-                respond(cx, origin, failed(Error::Timeout { effect: Effect::Unknown }));
+                respond(&mut cx.outbox, origin, failed(Error::Timeout { effect: Effect::Unknown }));
             }
             (Origin::Observer(link, number), Outcome::Answered { value: Some(value) }) => {
                 let bytes = value.cbor().len() + OVERHEAD;
                 self.pacing.send(cx, link, bytes, Message::Response { number, outcome });
             }
-            _ => respond(cx, origin, outcome),
+            _ => respond(&mut cx.outbox, origin, outcome),
         }
     }
 
-    fn forget(&mut self, cx: &mut Context, origin: Origin) -> Option<Sent> {
+    fn forget(&mut self, timers: &mut Timers, origin: Origin) -> Option<Sent> {
         let sent = self.sent.remove(&origin)?;
         self.by_number.remove(&sent.number);
         if let Some(timer) = timer_of(origin) {
-            cx.timers.cancel(timer);
+            timers.cancel(timer);
         }
         if let Origin::Own(call) = origin {
-            cx.timers.cancel(Timer::TryAnotherSeat(call));
+            timers.cancel(Timer::TryAnotherSeat(call));
         }
         Some(sent)
     }
@@ -291,7 +295,7 @@ impl Mailboxes {
         if let Some(sender) = unread {
             self.finish(cx, sender, unanswered());
         }
-        let Some(sent) = self.forget(cx, origin) else { return false };
+        let Some(sent) = self.forget(&mut cx.timers, origin) else { return false };
         if let Some(link) = sent.link {
             self.pacing.cancel(link, sent.number);
             cx.outbox.send(&[link], &Message::Cancel { number: sent.number });
@@ -307,7 +311,7 @@ impl Mailboxes {
 
     pub(crate) fn time_out(&mut self, cx: &mut Context, origin: Origin) {
         if self.cancel(cx, origin) {
-            respond(cx, origin, failed(Error::Timeout { effect: Effect::Unknown }));
+            respond(&mut cx.outbox, origin, failed(Error::Timeout { effect: Effect::Unknown }));
         }
     }
 
@@ -329,7 +333,7 @@ impl Mailboxes {
         for n in std::mem::take(&mut sessions.closed) {
             let Some(mailbox) = self.open.remove(&n) else { continue };
             for receiver in mailbox.receivers {
-                respond(cx, receiver, failed(Error::LeaseEnded));
+                respond(&mut cx.outbox, receiver, failed(Error::LeaseEnded));
             }
             for received in mailbox.messages {
                 self.bytes -= received.bytes();

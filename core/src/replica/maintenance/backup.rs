@@ -59,7 +59,7 @@ impl Backups {
             if !self.is_wanted() {
                 self.coordinator = Coordinator::default();
             } else if cx.now >= self.not_before {
-                self.coordinator.start(cx, Step::Drain);
+                self.coordinator.start(cx.now, Step::Drain);
             }
         }
         let electorate = view.peers.electorate();

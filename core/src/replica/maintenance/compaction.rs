@@ -131,7 +131,7 @@ impl CompactionHandler<'_> {
         let has_empty_seat = Seat::all(roster.cluster_size).any(|seat| roster.holder(seat).is_none());
         let least = if has_empty_seat { roster.floor.next() } else { Generation(0) };
         compaction.floor = if frees_keys { vacant.floor } else { least };
-        compaction.coordinator.start(cx, Step::DrainToFreeze);
+        compaction.coordinator.start(cx.now, Step::DrainToFreeze);
     }
 
     /// Takes the next step once `needed` seats have acknowledged this one.

@@ -75,9 +75,9 @@ pub(crate) struct Coordinator {
 
 impl Coordinator {
     /// Starts a pause as soon as enough seats have caught up, unless one has been started.
-    pub(super) fn start(&mut self, cx: &Context, step: Step) {
+    pub(super) fn start(&mut self, now: Duration, step: Step) {
         if self.step.is_none() {
-            (self.step, self.since) = (Some(step), cx.now);
+            (self.step, self.since) = (Some(step), now);
         }
     }
 

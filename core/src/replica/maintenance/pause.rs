@@ -16,6 +16,7 @@ use crate::replica::durability::{CatchUp, Store};
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, LONG_MESSAGE, Sender};
 use crate::replica::time::constants::pause::MAX_SILENCE;
+use crate::rules::Rules;
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Epoch, NextRoster, SESSIONS, Seat};
 use crate::wire::Message;
@@ -220,10 +221,10 @@ impl Pause {
 
     /// Returns false for an Accept that has to wait for the end of the pause.
     #[inline]
-    pub(crate) fn admit(&mut self, cx: &Context, from: Sender, message: &Message) -> bool {
+    pub(crate) fn admit(&mut self, rules: Rules, from: Sender, message: &Message) -> bool {
         let Message::Accept { query, ref register, ballot, ref entry } = *message else { return true };
         let holds = |request: &Request| request.is_holding() || request.step == Step::Freeze;
-        let is_held = (self.requests.iter().any(holds) || self.is_frozen()) && cx.rules.pause_for_backup();
+        let is_held = (self.requests.iter().any(holds) || self.is_frozen()) && rules.pause_for_backup();
         let is_renewal = || entry.revision() > 0 && register.id.is_in(SESSIONS);
         if !is_held || is_renewal() || Bootstrap::ends_epoch(&register.id).is_some() {
             return true;

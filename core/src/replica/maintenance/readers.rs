@@ -55,7 +55,7 @@ impl Reader {
         let Some((origin, _)) = self.pending.take() else { return };
         // Only the request for the first page is registered with the client component.
         match std::mem::replace(&mut self.has_begun, true) {
-            true => client::respond(cx, origin, outcome),
+            true => client::respond(&mut cx.outbox, origin, outcome),
             false => cx.emit(Event::Answer(origin, outcome)),
         }
     }
@@ -129,7 +129,7 @@ impl Readers {
             reader.pending = Some((origin, after));
             return reader.serve(cx, records);
         }
-        client::respond(cx, origin, gone());
+        client::respond(&mut cx.outbox, origin, gone());
     }
 
     /// Continues the pending requests.

@@ -9,7 +9,7 @@
 
 use super::Peers;
 use super::membership::Membership;
-use crate::replica::runtime::{Context, Output};
+use crate::replica::runtime::{Context, Outbox, Output};
 use crate::replica::time::constants::addresses::DOUBT;
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
@@ -79,7 +79,7 @@ impl Peers {
         addresses.extend(others);
         let revision = known.map_or(0, |known| known.revision) + 1;
         self.record_and_forward(
-            cx,
+            &mut cx.outbox,
             None,
             SeatAddresses { claim, revision, addresses: within_limits(addresses) },
         );
@@ -116,7 +116,7 @@ impl Peers {
         // Known addresses are dialled too, because the transport may have given up on them.
         cx.outbox.output(Output::Dial(latest.addresses.clone()));
         if is_new {
-            self.record_and_forward(cx, Some(from), latest);
+            self.record_and_forward(&mut cx.outbox, Some(from), latest);
         }
     }
 
@@ -151,9 +151,9 @@ impl Peers {
         cx.outbox.output(Output::Dial(Vec::new()));
     }
 
-    fn record_and_forward(&mut self, cx: &mut Context, from: Option<LinkId>, latest: SeatAddresses) {
+    fn record_and_forward(&mut self, outbox: &mut Outbox, from: Option<LinkId>, latest: SeatAddresses) {
         let links: Vec<LinkId> = self.greeted_links().into_iter().filter(|link| Some(*link) != from).gather();
-        cx.outbox.send(&links, &latest.message());
+        outbox.send(&links, &latest.message());
         self.addresses.0.insert(latest.claim.store, latest);
     }
 

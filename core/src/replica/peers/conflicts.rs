@@ -6,7 +6,7 @@
 use tracing::warn;
 
 use super::{Link, Membership, Peers};
-use crate::replica::runtime::{Context, Event};
+use crate::replica::runtime::{Context, Event, Outbox};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::Seat;
 use crate::wire::versions::HAS_CONFLICTS;
@@ -43,8 +43,8 @@ pub(crate) fn copy_advice(seat: Seat, has_voted: bool) -> String {
 
 /// Makes this node [resign](Peers::resign) after the next batch. If its store was not copied but taken over, as happens
 /// between tabs, that batch fails first.
-pub(super) fn give_way(cx: &mut Context, me: Run, rival: Run, stops_both: bool) {
-    cx.outbox.hold(Event::Outranked(Conflict { run: me, rival, stops_both }));
+pub(super) fn give_way(outbox: &mut Outbox, me: Run, rival: Run, stops_both: bool) {
+    outbox.hold(Event::Outranked(Conflict { run: me, rival, stops_both }));
 }
 
 impl Peers {
@@ -79,7 +79,7 @@ impl Peers {
         link: LinkId,
         mut conflict: Conflict,
     ) {
-        let (Some(sender), Some(me)) = (self.reporter(cx, link), self.own_run(cx)) else { return };
+        let (Some(sender), Some(me)) = (self.reporter(cx, link), self.own_run(&cx.me)) else { return };
         if let Some(own) = self.resigned {
             if conflict.stops(&own.run) && conflict.stops(&own.rival) {
                 cx.emit(Event::Copied);
@@ -155,7 +155,8 @@ impl Peers {
     pub(super) fn share_conflicts(&self, cx: &mut Context, link: LinkId) {
         for conflict in self.conflicts.iter().rev().take(MAX_SHARED) {
             let rival = conflict.rival;
-            let is_running = self.own_run(cx) == Some(rival) || self.known_runs().any(|run| *run == rival);
+            let is_running =
+                self.own_run(&cx.me) == Some(rival) || self.known_runs().any(|run| *run == rival);
             // The rival's next start can have the claim of the stopped run, and must not be taken for it.
             let has_restarted = self.known_opening(rival.claim.store) > Some(rival.claim.opening);
             if !conflict.stops_both && is_running && !has_restarted {
@@ -180,7 +181,7 @@ impl Peers {
             }
             return true;
         }
-        let (me, mut is_stopped) = (self.own_run(cx), false);
+        let (me, mut is_stopped) = (self.own_run(&cx.me), false);
         // This process may itself be the copy, so its refutations do not overrule a report.
         for conflict in self.conflicts.iter().filter(|conflict| Some(conflict.rival) != me) {
             is_stopped |= conflict.stops(&peer);

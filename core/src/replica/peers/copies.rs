@@ -8,7 +8,7 @@ use std::cmp::Ordering;
 
 use super::conflicts::{give_way, log_refusal, runs_twice};
 use super::{Link, Membership, Peers};
-use crate::replica::runtime::Context;
+use crate::replica::runtime::{Context, Identity, Outbox};
 use crate::sorted::Gather;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Opening, Seat, StoreId};
@@ -79,8 +79,8 @@ impl Peers {
         self.known_runs().any(|known| known.claim.store == run.claim.store && known != run)
     }
 
-    pub(super) fn own_run(&self, cx: &Context) -> Option<Run> {
-        Some(Run { claim: cx.me.claim()?, nonce: self.nonce })
+    pub(super) fn own_run(&self, me: &Identity) -> Option<Run> {
+        Some(Run { claim: me.claim()?, nonce: self.nonce })
     }
 
     /// The claim of a peer that exchanges reports with this node.
@@ -127,7 +127,7 @@ impl Peers {
         nonce: u64,
         linked: &[Run],
     ) {
-        let (Some(claim), Some(me)) = (self.reporter(cx, link), self.own_run(cx)) else { return };
+        let (Some(claim), Some(me)) = (self.reporter(cx, link), self.own_run(&cx.me)) else { return };
         let (peer, linked) = (Run { claim, nonce }, &linked[..linked.len().min(MAX_RUNS)]);
         if peer == me {
             return self.close(cx, membership, link, CloseReason::Itself);
@@ -142,7 +142,7 @@ impl Peers {
         let is_doubted = self.hello(link).is_none() && self.has_rival(&peer);
         for rival in linked.iter().filter(|run| !is_doubted || run.claim.store == claim.store) {
             if excludes(rival, &me) {
-                return give_way(cx, me, *rival, self.was_accepted_by(claim));
+                return give_way(&mut cx.outbox, me, *rival, self.was_accepted_by(claim));
             }
             self.close_excluded(cx, membership, *rival);
         }
@@ -153,7 +153,7 @@ impl Peers {
         if let Some(rival) = rival {
             // Two peers that refuse each other would otherwise answer each other for ever.
             if !linked.iter().any(|run| excludes(run, &me)) {
-                self.send_rival(cx, link, peer, rival);
+                self.send_rival(&mut cx.outbox, link, peer, rival);
             }
             // A peer of version 10 resigns by naming a run that excludes its rival.
             if linked.iter().any(|run| excludes(run, &rival)) {
@@ -202,19 +202,19 @@ impl Peers {
         let (has_voted, is_vetted) = (cx.outbox.has_voted(), self.vets(cx, link));
         let has_served = has_voted || !self.accepted_by.is_empty();
         match peer.claim.opening.cmp(&me.claim.opening) {
-            Ordering::Less if has_voted || !is_vetted => self.send_rival(cx, link, peer, me),
+            Ordering::Less if has_voted || !is_vetted => self.send_rival(&mut cx.outbox, link, peer, me),
             Ordering::Less => {}
             // Of two equal copies, one may stay only if no seat has accepted the other.
             Ordering::Equal if has_served && linked.iter().all(|run| self.has_rival(run)) => {
-                self.send_rival(cx, link, peer, me);
+                self.send_rival(&mut cx.outbox, link, peer, me);
             }
             Ordering::Greater if has_served && is_vetted => {
                 if has_voted || linked.is_empty() {
                     self.refute(cx, link, me, peer);
                 }
             }
-            Ordering::Equal => give_way(cx, me, peer, false),
-            Ordering::Greater => give_way(cx, me, peer, has_served),
+            Ordering::Equal => give_way(&mut cx.outbox, me, peer, false),
+            Ordering::Greater => give_way(&mut cx.outbox, me, peer, has_served),
         }
     }
 
@@ -233,11 +233,11 @@ impl Peers {
     }
 
     /// Reports the run that excludes `peer`, which stops when it learns of it.
-    fn send_rival(&self, cx: &mut Context, link: LinkId, peer: Run, rival: Run) {
+    fn send_rival(&self, outbox: &mut Outbox, link: LinkId, peer: Run, rival: Run) {
         // An earlier opening may just be a process that has ended since.
         if peer.claim == rival.claim {
             log_refusal(peer);
         }
-        cx.outbox.send(&[link], &Message::Runs { nonce: self.nonce, linked: vec![rival] });
+        outbox.send(&[link], &Message::Runs { nonce: self.nonce, linked: vec![rival] });
     }
 }

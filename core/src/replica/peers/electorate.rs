@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use crate::rules::Rules;
-use crate::settings::millis;
+use crate::settings::{Settings, millis};
 use crate::sorted::Gather;
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Epoch, Error, KeyId, Seat, home_of};
@@ -116,8 +116,8 @@ impl Electorate {
     }
 
     /// The parameters by which this seat judges whether sessions are alive.
-    pub(crate) fn terms(&self, cx: &Context) -> Terms {
-        let suspend_after = millis(cx.settings.suspend_after);
+    pub(crate) fn terms(&self, settings: &Settings) -> Terms {
+        let suspend_after = millis(settings.suspend_after);
         Terms { epoch: self.epoch, quorum: self.quorum as u64, suspend_after }
     }
 

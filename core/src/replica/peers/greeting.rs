@@ -7,8 +7,9 @@ use tracing::{debug, info, warn};
 use super::membership::Membership;
 use super::{Link, Peers};
 use crate::codec::Quoted;
-use crate::replica::runtime::{Context, Event};
+use crate::replica::runtime::{Context, Event, Identity};
 use crate::replica::time::constants::greeting::{GREETING_GRACE, REFUSAL_GRACE, STARTUP_PERIOD};
+use crate::settings::Settings;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Epoch, Error, StoreId};
 use crate::wire::versions::versions_differ;
@@ -28,10 +29,10 @@ impl From<String> for Refusal {
 }
 
 /// The reason for refusing a peer at the link limit.
-pub(super) fn is_full(cx: &Context) -> String {
+pub(super) fn is_full(settings: &Settings) -> String {
     format!(
         "this node has reached its limit of {} links, including those reserved for seats",
-        cx.settings.max_links
+        settings.max_links
     )
 }
 
@@ -47,7 +48,7 @@ fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result
     }
     if let (Some(ours), Some(theirs)) = (membership.size(), hello.cluster_size)
         && u32::from(ours) != theirs
-        && sizes_must_match(cx, membership, hello)
+        && sizes_must_match(&cx.me, membership, hello)
         && !cx.settings.first_seat_founds
     {
         return Err(format!("cluster sizes differ: {theirs} and {ours}; use the same size on all nodes"));
@@ -68,10 +69,10 @@ fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result
 
 /// Seats must agree on the size only to bootstrap, which a seat that has met a cluster never does. An observer's
 /// expected size is checked until the first reconfiguration, after which its configuration may just be older.
-fn sizes_must_match(cx: &Context, membership: &Membership, hello: &Hello) -> bool {
+fn sizes_must_match(me: &Identity, membership: &Membership, hello: &Hello) -> bool {
     match (membership.cluster_id(), hello.cluster_id) {
         (None, None) => true,
-        (None, Some(_)) => cx.me.seat.is_none() && hello.epoch == Epoch(0),
+        (None, Some(_)) => me.seat.is_none() && hello.epoch == Epoch(0),
         (Some(_), None) => hello.claim.is_none() && membership.epoch() == Epoch(0),
         (Some(_), Some(_)) => false,
     }
@@ -232,8 +233,8 @@ impl Peers {
             Err(CloseReason::Refused(reason)) => return self.refuse(cx, membership, link, reason),
             Err(reason) => return self.close(cx, membership, link, reason),
         }
-        if !self.has_capacity(cx, membership, &hello) {
-            return self.refuse(cx, membership, link, is_full(cx));
+        if !self.has_capacity(&cx.settings, membership, &hello) {
+            return self.refuse(cx, membership, link, is_full(&cx.settings));
         }
         if cx.me.seat.is_none() {
             membership.adopt(&hello);
@@ -277,8 +278,8 @@ impl Peers {
 
     /// Whether the link limit admits this peer. One link is reserved for each seat, so that observers cannot lock out a
     /// seat that reconnects.
-    fn has_capacity(&self, cx: &Context, membership: &Membership, hello: &Hello) -> bool {
-        let limit = cx.settings.max_links;
+    fn has_capacity(&self, settings: &Settings, membership: &Membership, hello: &Hello) -> bool {
+        let limit = settings.max_links;
         let for_observers = limit.saturating_sub(membership.seats().into()).max(1);
         let is_observer = hello.claim.is_none();
         self.greeted().count() < limit && (!is_observer || (self.observers() as usize) < for_observers)

@@ -20,7 +20,10 @@ use std::time::Duration;
 
 use tracing::debug;
 
-use crate::replica::runtime::{Context, Event, FRAME, MAX_WAITING, PartHeader, Parts, Timer};
+use crate::replica::runtime::{
+    Context, Event, FRAME, Identity, MAX_WAITING, Outbox, PartHeader, Parts, Timer,
+};
+use crate::rules::Rules;
 use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
@@ -183,7 +186,7 @@ impl Peers {
         NewLink { link, dialed, attested, addresses }: NewLink,
     ) {
         if self.links.len() >= cx.settings.links_with_unauthenticated() {
-            let reason = CloseReason::Refused(greeting::is_full(cx));
+            let reason = CloseReason::Refused(greeting::is_full(&cx.settings));
             return cx.outbox.close(link, reason);
         }
         let (heard, greeted) = (cx.now, cx.now);
@@ -273,9 +276,9 @@ impl Peers {
     }
 
     /// Closes all links when this node has stopped. Sends no message and emits no event.
-    pub(crate) fn close_all(&mut self, cx: &mut Context, reason: &CloseReason) {
+    pub(crate) fn close_all(&mut self, outbox: &mut Outbox, reason: &CloseReason) {
         for link in std::mem::take(&mut self.links).into_keys() {
-            cx.outbox.close(link, reason.clone());
+            outbox.close(link, reason.clone());
         }
     }
 
@@ -357,7 +360,7 @@ impl Peers {
                 seats.retain(is_current);
             }
         }
-        let is_voter = |(_, name): &(Seat, LinkId)| self.held_seat(cx, membership, *name).is_some();
+        let is_voter = |(_, name): &(Seat, LinkId)| self.held_seat(cx.rules, membership, *name).is_some();
         let voters = seats.iter().filter(|seat| is_voter(seat)).copied().gather();
         self.electorate =
             Electorate::new(cx.rules, &cx.me, membership, latest_of_each(voters), latest_of_each(seats));
@@ -382,7 +385,7 @@ impl Peers {
             return None;
         }
         let unseated = Bootstrap::decides(id) && membership.cluster_id().is_none();
-        if unseated { Some(claim.seat) } else { self.held_seat(cx, membership, link) }
+        if unseated { Some(claim.seat) } else { self.held_seat(cx.rules, membership, link) }
     }
 
     /// The seat that a peer of this cluster claims. The roster decisions that it has learned are trusted even if it is
@@ -393,18 +396,18 @@ impl Peers {
     }
 
     /// The seat that a peer of this cluster holds in the latest roster, or in the previous one if that is still needed.
-    pub(crate) fn held_seat(&self, cx: &Context, membership: &Membership, link: LinkId) -> Option<Seat> {
+    pub(crate) fn held_seat(&self, rules: Rules, membership: &Membership, link: LinkId) -> Option<Seat> {
         let hello = self.hello(link)?;
         let claim = hello.claim?;
-        let same = hello.cluster_id == membership.cluster_id() || !cx.rules.one_bootstrap();
-        let holds = membership.holds(cx.rules, claim.seat, claim.store)
+        let same = hello.cluster_id == membership.cluster_id() || !rules.one_bootstrap();
+        let holds = membership.holds(rules, claim.seat, claim.store)
             || membership.held_previously(claim.seat, claim.store);
         (same && holds).then_some(claim.seat)
     }
 
     /// Whether the epoch in a peer's latest `Hello` is this node's.
-    pub(crate) fn is_in_same_epoch(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
-        self.hello(link).is_some_and(|hello| hello.epoch == membership.epoch()) || !cx.rules.epochs_match()
+    pub(crate) fn is_in_same_epoch(&self, rules: Rules, membership: &Membership, link: LinkId) -> bool {
+        self.hello(link).is_some_and(|hello| hello.epoch == membership.epoch()) || !rules.epochs_match()
     }
 
     /// The claims of the peers that have the same cluster ID as this node.
@@ -416,8 +419,8 @@ impl Peers {
 
     /// Whether a store with a lower ID claims this node's seat before the bootstrap. Either may get the seat; until
     /// then, the lower one counts as its holder.
-    pub(crate) fn is_contested(&self, cx: &Context, membership: &Membership) -> bool {
-        let Some(own) = cx.me.claim() else { return false };
+    pub(crate) fn is_contested(&self, me: &Identity, membership: &Membership) -> bool {
+        let Some(own) = me.claim() else { return false };
         let is_rival = |claim: Claim| claim.seat == own.seat && claim.store < own.store;
         membership.cluster_id().is_none() && self.claims(membership).any(is_rival)
     }
@@ -431,7 +434,7 @@ impl Peers {
     /// first cluster that it met.
     pub(crate) fn is_trusted_seat(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
         if cx.me.seat.is_some() {
-            return self.held_seat(cx, membership, link).is_some();
+            return self.held_seat(cx.rules, membership, link).is_some();
         }
         let same = |hello: &Hello| hello.cluster_id.is_some() && hello.cluster_id == membership.cluster_id();
         let seats = self.hello(link).filter(|hello| hello.claim.is_some());
@@ -443,11 +446,11 @@ impl Peers {
         let Settings { heartbeat, peer_timeout, .. } = cx.settings;
         cx.timers.set(cx.after(heartbeat), Timer::Ping);
         self.end_doubt(cx, membership);
-        self.expire_growth(cx);
+        self.expire_growth(cx.now);
         let mut pinged = Vec::new();
         for name in self.links() {
             self.close_if_silent(cx, membership, name);
-            let is_seated = self.held_seat(cx, membership, name).is_some();
+            let is_seated = self.held_seat(cx.rules, membership, name).is_some();
             let Some(link) = self.links.get(&name) else { continue };
             let Some(hello) = &link.hello else {
                 self.send_hello(cx, membership, name);
@@ -480,8 +483,8 @@ impl Peers {
         cx.outbox.send(&pinged, &Message::Ping { number, learned: durably_learned });
     }
 
-    pub(crate) fn send_goodbye(&self, cx: &mut Context) {
-        cx.outbox.send(&self.greeted_links(), &Message::Goodbye {});
+    pub(crate) fn send_goodbye(&self, outbox: &mut Outbox) {
+        outbox.send(&self.greeted_links(), &Message::Goodbye {});
     }
 }
 

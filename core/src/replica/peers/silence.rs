@@ -35,15 +35,15 @@ impl Peers {
     }
 
     /// Whether a link without a `Hello` must make way. The oldest need not, so that a distant seat gets in too.
-    fn is_crowded(&self, cx: &Context, name: LinkId) -> bool {
-        self.links.len() > cx.settings.max_links
+    fn is_crowded(&self, settings: &Settings, name: LinkId) -> bool {
+        self.links.len() > settings.max_links
             && self.links.iter().any(|(other, link)| *other < name && link.hello.is_none())
     }
 
     fn timeout(&self, cx: &Context, name: LinkId, link: &Link) -> Duration {
         let (settings, peer_timeout) = (&cx.settings, cx.settings.peer_timeout);
         let timeout = match link.hello {
-            None if self.is_crowded(cx, name) => peer_timeout.min(CROWDED_TIMEOUT),
+            None if self.is_crowded(&cx.settings, name) => peer_timeout.min(CROWDED_TIMEOUT),
             None => shortest_timeout(settings) * link.growth.before_hello,
             // TCP takes two round trips or more to retransmit, so a slow link gets a longer timeout. So do all links
             // of a slow cluster, because a new link repeats every query.
@@ -56,8 +56,8 @@ impl Peers {
     }
 
     /// Restores the configured timeouts once none has grown for a while.
-    pub(super) fn expire_growth(&mut self, cx: &Context) {
-        if self.grown_until.take_if(|until| *until <= cx.now).is_some() {
+    pub(super) fn expire_growth(&mut self, now: Duration) {
+        if self.grown_until.take_if(|until| *until <= now).is_some() {
             self.growth = Growth::default();
             self.links.values_mut().for_each(|link| link.growth = Growth::default());
         }
@@ -70,7 +70,7 @@ impl Peers {
             return;
         }
         let grown = match link.hello {
-            None if !self.is_crowded(cx, name) => {
+            None if !self.is_crowded(&cx.settings, name) => {
                 Some((&mut self.growth.before_hello, 2 * link.growth.before_hello))
             }
             // One silent peer in a responsive cluster has failed, and the next failure must be detected as quickly.
@@ -89,9 +89,9 @@ impl Peers {
 
     /// Extends the timeouts after a pause of this process. Half of it counts as silence on links that are not attested,
     /// so that a node whose timers are always late still closes dead ones.
-    pub(crate) fn discount_pause(&mut self, cx: &Context, pause: Duration) {
+    pub(crate) fn discount_pause(&mut self, now: Duration, pause: Duration) {
         for link in self.links.values_mut() {
-            link.heard = if link.attested { cx.now } else { link.heard + pause / 2 };
+            link.heard = if link.attested { now } else { link.heard + pause / 2 };
         }
     }
 

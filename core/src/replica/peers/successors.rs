@@ -5,7 +5,7 @@
 
 use super::silence::shortest_timeout;
 use super::{Membership, Peers};
-use crate::replica::runtime::Context;
+use crate::replica::runtime::{Context, Outbox};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::Opening;
 use crate::wire::versions::HAS_CONFLICTS;
@@ -69,15 +69,15 @@ impl Peers {
         }
         for (witness, report) in self.reports() {
             if report.linked.iter().any(|run| precedes(run.claim, successor.claim)) {
-                self.send_challenge(cx, witness, successor);
+                self.send_challenge(&mut cx.outbox, witness, successor);
             }
         }
         self.handle_challenge(cx, membership, link, successor);
     }
 
-    fn send_challenge(&self, cx: &mut Context, link: LinkId, successor: Run) {
+    fn send_challenge(&self, outbox: &mut Outbox, link: LinkId, successor: Run) {
         if self.speaks(link, HAS_CONFLICTS) {
-            cx.outbox.send(&[link], &Message::Challenge { successor });
+            outbox.send(&[link], &Message::Challenge { successor });
         }
     }
 
@@ -89,7 +89,7 @@ impl Peers {
         from: LinkId,
         successor: Run,
     ) {
-        let (Some(_), Some(me)) = (self.reporter(cx, from), self.own_run(cx)) else { return };
+        let (Some(_), Some(me)) = (self.reporter(cx, from), self.own_run(&cx.me)) else { return };
         if precedes(me.claim, successor.claim) {
             return self.refute(cx, from, me, successor);
         }
@@ -101,7 +101,7 @@ impl Peers {
             if cx.now >= link.heard.saturating_add(silence) {
                 self.close(cx, membership, name, CloseReason::restarted());
             } else {
-                self.send_challenge(cx, name, successor);
+                self.send_challenge(&mut cx.outbox, name, successor);
             }
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::Peers;
 use super::membership::Membership;
-use crate::replica::runtime::Context;
+use crate::replica::runtime::{Context, Identity, Outbox};
 use crate::sorted::Map;
 use crate::transport::LinkId;
 use crate::types::Seat;
@@ -32,19 +32,19 @@ impl Peers {
         let votes = can_vote || voting.unable_since.is_some_and(is_brief);
         if votes != std::mem::replace(&mut voting.votes, votes) {
             self.changed = true;
-            self.send_voting(cx, &self.greeted_links());
+            self.send_voting(&mut cx.outbox, &self.greeted_links());
         }
     }
 
     /// Notifies these peers if this seat cannot vote. By default they assume that it can.
     pub(crate) fn send_abstaining(&self, cx: &mut Context, links: &[LinkId]) {
         if cx.me.seat.is_some() && !self.voting.votes {
-            self.send_voting(cx, links);
+            self.send_voting(&mut cx.outbox, links);
         }
     }
 
-    fn send_voting(&self, cx: &mut Context, links: &[LinkId]) {
-        cx.outbox.send(links, &Message::Voting { votes: self.voting.votes });
+    fn send_voting(&self, outbox: &mut Outbox, links: &[LinkId]) {
+        outbox.send(links, &Message::Voting { votes: self.voting.votes });
     }
 
     pub(crate) fn record_voting(&mut self, cx: &Context, link: LinkId, votes: bool) {
@@ -76,8 +76,8 @@ impl Peers {
     }
 
     /// The seats that are up but cannot vote, this one included.
-    pub(crate) fn not_voting(&self, cx: &Context, membership: &Membership) -> Vec<Seat> {
-        let abstains = |seat: &Seat| match cx.me.seat == Some(*seat) && membership.is_member(&cx.me) {
+    pub(crate) fn not_voting(&self, me: &Identity, membership: &Membership) -> Vec<Seat> {
+        let abstains = |seat: &Seat| match me.seat == Some(*seat) && membership.is_member(me) {
             true => !self.voting.votes,
             // A holder whose disk hangs during the bootstrap never announces its cluster, so it is no voter.
             false => {

@@ -33,8 +33,9 @@ use tracing::{info, warn};
 
 use crate::replica::peers::{Membership, Peers};
 use crate::replica::registers::{Attempt, Records, Registers, Table, retain, rosters};
-use crate::replica::runtime::Context;
+use crate::replica::runtime::{Context, Identity, Outbox};
 use crate::replica::time::constants::bootstrap::{CONNECT_WAIT, NOTICE_AFTER};
+use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Entry, Epoch, Register, Seat, Seated, Value};
@@ -110,7 +111,7 @@ fn proposal(cx: &Context, membership: &Membership, peers: &Peers, records: &Reco
     let is_founder = membership.may_bootstrap() && !is_joiner(cx);
     let resumes = if is_founder { cx.rules.one_bootstrap_per_founder() } else { cx.rules.finish_bootstrap() };
     let Some(accepted) = accepted(records).filter(|_| resumes) else {
-        return present(cx, membership, peers).filter(|_| is_founder);
+        return present(&cx.me, membership, peers).filter(|_| is_founder);
     };
     let may_finish = membership.size().map(u32::from) == Some(accepted.cluster_size)
         && (membership.may_bootstrap() || membership.met_cluster() == Some(accepted.id()));
@@ -127,12 +128,12 @@ fn accepted(records: &Records) -> Option<Bootstrap> {
 /// Whether a store that may not bootstrap a new cluster still answers a query, to finish the bootstrap of the cluster
 /// that it has met or voted for. The only seat that has learned the decision may be down.
 pub(crate) fn helps_finish(
-    cx: &Context,
+    rules: Rules,
     membership: &Membership,
     records: &Records,
     query: &Message,
 ) -> bool {
-    if membership.cluster_id().is_some() || !cx.rules.finish_bootstrap() {
+    if membership.cluster_id().is_some() || !rules.finish_bootstrap() {
         return false;
     }
     let Some(cluster) = membership.met_cluster().or_else(|| Some(accepted(records)?.id())) else {
@@ -148,8 +149,8 @@ pub(crate) fn helps_finish(
 }
 
 /// A bootstrap of this store and the connected ones, if they form a quorum.
-fn present(cx: &Context, membership: &Membership, peers: &Peers) -> Option<Bootstrap> {
-    let (claim, cluster) = (cx.me.claim()?, membership.name().cloned()?);
+fn present(me: &Identity, membership: &Membership, peers: &Peers) -> Option<Bootstrap> {
+    let (claim, cluster) = (me.claim()?, membership.name().cloned()?);
     let mut seats = Map::from([(claim.seat, claim.store)]);
     for (seat, link) in peers.electorate().claimants() {
         let peer =
@@ -274,7 +275,7 @@ pub(crate) fn is_far_behind(membership: &Membership, peer: &Hello) -> bool {
 
 /// Sends a peer the roster decisions that it may have missed, so that it can take part.
 pub(crate) fn send_rosters(
-    cx: &mut Context,
+    outbox: &mut Outbox,
     membership: &Membership,
     records: &Records,
     link: LinkId,
@@ -290,6 +291,6 @@ pub(crate) fn send_rosters(
     let is_first = decisions.first().is_some_and(|(register, _)| Bootstrap::decides(&register.id));
     decisions[usize::from(is_first)..].reverse();
     for (register, entry) in decisions {
-        cx.outbox.send(&[link], &Message::Chosen { register, entry });
+        outbox.send(&[link], &Message::Chosen { register, entry });
     }
 }

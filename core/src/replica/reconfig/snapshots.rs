@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::replica::peers::Membership;
 use crate::replica::registers::Registers;
-use crate::replica::runtime::{Context, Page};
+use crate::replica::runtime::{Context, Outbox, Page};
 use crate::replica::time::constants::snapshots::IDLE_TIMEOUT;
 use crate::sorted::Map;
 use crate::transport::LinkId;
@@ -54,11 +54,11 @@ impl Snapshot {
 
     /// Sends a part, and returns whether more follow. The outbox holds it until the snapshot's state and this store's
     /// seal are durable.
-    fn send(&self, cx: &mut Context, link: LinkId, part: u32) -> bool {
+    fn send(&self, outbox: &mut Outbox, link: LinkId, part: u32) -> bool {
         let Self { number, epoch, votes, learned, .. } = *self;
         let undecided = self.parts[part as usize].clone();
         let more = part as usize + 1 < self.parts.len();
-        cx.outbox.send(&[link], &Message::State { number, part, more, epoch, votes, learned, undecided });
+        outbox.send(&[link], &Message::State { number, part, more, epoch, votes, learned, undecided });
         more
     }
 }
@@ -76,8 +76,8 @@ impl Snapshots {
         for link in links.iter().copied() {
             self.0.remove(&link);
             if !cx.rules.pull_state_in_pages() {
-                (0..).find(|part| !snapshot.send(cx, link, *part));
-            } else if snapshot.send(cx, link, 0) {
+                (0..).find(|part| !snapshot.send(&mut cx.outbox, link, *part));
+            } else if snapshot.send(&mut cx.outbox, link, 0) {
                 self.0.insert(link, (Arc::clone(&snapshot), cx.now));
             }
         }
@@ -90,15 +90,15 @@ impl Snapshots {
         *sent = cx.now;
         let exists =
             |part: &Part| part.number == snapshot.number && (part.index as usize) < snapshot.parts.len();
-        if !snapshot.send(cx, link, wanted.filter(exists).map_or(0, |part| part.index)) {
+        if !snapshot.send(&mut cx.outbox, link, wanted.filter(exists).map_or(0, |part| part.index)) {
             self.0.remove(&link);
         }
         true
     }
 
     /// Frees the snapshots of peers that have stopped requesting parts, such as spares.
-    pub(crate) fn expire(&mut self, cx: &Context) {
-        self.0.retain(|link, (_, sent)| !cx.outbox.has_arrived(*link, sent.saturating_add(IDLE_TIMEOUT)));
+    pub(crate) fn expire(&mut self, outbox: &Outbox) {
+        self.0.retain(|link, (_, sent)| !outbox.has_arrived(*link, sent.saturating_add(IDLE_TIMEOUT)));
     }
 
     /// The peer on this link needs no more parts: it votes, or the link is down.

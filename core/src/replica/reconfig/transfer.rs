@@ -19,6 +19,7 @@ use crate::replica::durability::{CatchUp, Store};
 use crate::replica::peers::{Membership, Peers};
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, Event, Identity};
+use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Epoch, Register, Roster, Seats};
@@ -115,7 +116,7 @@ impl StateTransfer {
     /// Records a part of another store's state. Returns whether to adopt its undecided votes.
     fn record(
         &mut self,
-        cx: &Context,
+        rules: Rules,
         membership: &Membership,
         link: LinkId,
         claim: Claim,
@@ -126,7 +127,7 @@ impl StateTransfer {
         if head.votes && is_current && membership.roster().holder(claim.seat) == Some(claim.store) {
             self.voters.insert(claim.seat);
         }
-        if !membership.is_sealed() || !is_current && cx.rules.take_over_from_sealed() {
+        if !membership.is_sealed() || !is_current && rules.take_over_from_sealed() {
             return false;
         }
         let transfer =
@@ -157,8 +158,8 @@ impl StateTransfer {
     }
 
     /// The request for the part that is missing on a link.
-    fn next_part(&self, cx: &Context, link: LinkId) -> Option<Message> {
-        let last = self.transfers.get(&link)?.partial.filter(|_| cx.rules.pull_state_in_pages())?;
+    fn next_part(&self, rules: Rules, link: LinkId) -> Option<Message> {
+        let last = self.transfers.get(&link)?.partial.filter(|_| rules.pull_state_in_pages())?;
         Some(Message::AskStatePart { number: last.number, part: last.part.saturating_add(1) })
     }
 
@@ -177,7 +178,7 @@ impl StateTransfer {
                 continue;
             }
             self.requested.insert(link, cx.now);
-            let request = self.next_part(cx, link).unwrap_or(Message::AskState {});
+            let request = self.next_part(cx.rules, link).unwrap_or(Message::AskState {});
             cx.outbox.send(&[link], &request);
         }
     }
@@ -277,14 +278,14 @@ impl TransferHandler<'_> {
     pub(crate) fn handle_state(&mut self, link: LinkId, head: Head, undecided: Vec<Undecided>) {
         let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim) else { return };
         let (cx, registers) = (&mut *self.cx, &mut *self.registers);
-        if self.transfer.record(cx, self.membership, link, claim, head) {
+        if self.transfer.record(cx.rules, self.membership, link, claim, head) {
             for vote in undecided {
                 match vote.entry.revision() {
                     0 => registers.acceptor(cx).adopt(vote),
                     _ => self.transfer.defer(vote),
                 }
             }
-            let next = self.transfer.next_part(cx, link);
+            let next = self.transfer.next_part(cx.rules, link);
             if let Some(request) = next.filter(|_| self.membership.is_member(&cx.me)) {
                 cx.outbox.send(&[link], &request);
             }
@@ -365,7 +366,7 @@ mod tests {
         if has_peer_state {
             let claim = Claim { seat: seat(2), store: StoreId([2; 16]), opening: Opening(1) };
             let head = Head { number: 1, part: 0, more: false, epoch: Epoch(1), votes: false, learned: 0 };
-            transfer.record(&cx, &membership, LinkId(2), claim, head);
+            transfer.record(cx.rules, &membership, LinkId(2), claim, head);
         }
         let before = transfer.is_complete(&cx, &membership, &catch_up);
         transfer.persisted(&cx, Epoch(1), false);

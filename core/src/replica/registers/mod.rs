@@ -26,6 +26,7 @@ use super::policy::routes;
 use super::policy::size::row_size;
 use super::runtime::{Context, Origin, Slot};
 use crate::paxos::Acceptor;
+use crate::replica::runtime::Outbox;
 use crate::rules::Rules;
 use crate::sorted::{Gather, sort_by};
 use crate::transport::LinkId;
@@ -207,7 +208,7 @@ impl Registers {
     /// Passes another proposer's decision on to the seats that have forwarded entries, which may be cut off from it.
     pub(crate) fn relay_decision(
         &mut self,
-        cx: &mut Context,
+        outbox: &mut Outbox,
         electorate: &Electorate,
         slot: Slot,
         generation: Generation,
@@ -219,7 +220,7 @@ impl Registers {
         for (_, link) in electorate.voters().iter().filter(|(seat, _)| forwarders.contains(*seat)) {
             if let Some((id, entry)) = records.id(slot).zip(records.learned(slot, generation)) {
                 let register = Register { id: id.clone(), generation };
-                cx.outbox.send(&[*link], &Message::Chosen { register, entry: entry.clone() });
+                outbox.send(&[*link], &Message::Chosen { register, entry: entry.clone() });
             }
         }
     }
@@ -278,7 +279,7 @@ impl Registers {
 
     /// Without a quorum, forwards the ends of leases to the linked seats. Those relay this node's heartbeats, and so
     /// would keep its released locks alive. Call this periodically.
-    pub(crate) fn relay_ends(&self, cx: &mut Context, electorate: &Electorate) {
+    pub(crate) fn relay_ends(&self, outbox: &mut Outbox, electorate: &Electorate) {
         if electorate.has_quorum() || electorate.voters().is_empty() {
             return;
         }
@@ -288,7 +289,7 @@ impl Registers {
         let ends = slots.filter(|slot| self.attempts.get(*slot).is_some_and(is_ending));
         for id in ends.filter_map(|slot| self.records().id(slot)).take(MAX_ENDING) {
             let register = Register { id: id.clone(), generation: Generation(0) };
-            cx.outbox.send(electorate.voter_links(), &Message::Forward { register, entry: Entry::of_end() });
+            outbox.send(electorate.voter_links(), &Message::Forward { register, entry: Entry::of_end() });
         }
     }
 

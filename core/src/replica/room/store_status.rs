@@ -25,7 +25,7 @@ impl RoomHandler<'_> {
     pub(crate) fn report_store_status(&mut self, call: CallId, within: u64, is_recovering: bool) {
         let Some(seat) = self.cx.me.seat else {
             return client::respond(
-                self.cx,
+                &mut self.cx.outbox,
                 Origin::Own(call),
                 Outcome::Absent { generation: Generation(0) },
             );
@@ -51,7 +51,7 @@ impl RoomHandler<'_> {
             has_copy: self.store.has_copy(),
         };
         self.notices.received.retain(|(link, _)| self.peers.has(*link));
-        client::respond(self.cx, Origin::Own(call), Outcome::report(&store_status));
+        client::respond(&mut self.cx.outbox, Origin::Own(call), Outcome::report(&store_status));
     }
 
     fn find_standbys(&mut self) {

@@ -249,7 +249,7 @@ impl Context {
     }
 
     /// Takes the outcomes of requests, and discards all other events.
-    pub(crate) fn take_answers(&mut self) -> Vec<(Origin, Outcome)> {
+    pub(crate) fn take_answers(&mut self) -> Vec<(super::Origin, crate::wire::Outcome)> {
         let answers = std::mem::take(&mut self.events).into_iter().filter_map(|event| match event {
             Event::Answer(origin, outcome) => Some((origin, outcome)),
             _ => None,

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use super::store::Store;
 use crate::replica::registers::{Records, Table};
-use crate::replica::runtime::{Context, Event, Page};
+use crate::replica::runtime::{Context, Event, Outbox, Page};
 use crate::replica::time::constants::catch_up::LOADED_FOR;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
@@ -243,7 +243,7 @@ impl CatchUp {
                 cx.emit(Event::CaughtUp(link));
             }
             #[cfg(feature = "rooms")]
-            self.check_copy(cx, store);
+            self.check_copy(cx.now, store);
             self.pulls.remove(&link);
         }
     }
@@ -255,7 +255,7 @@ impl CatchUp {
     pub(crate) fn record_voter(&mut self, cx: &Context, store: &mut Store, voter: StoreId, learned: u64) {
         if !store.has_copy() && learned > 0 {
             self.complete_at.entry(voter).or_insert(learned);
-            self.check_copy(cx, store);
+            self.check_copy(cx.now, store);
         }
     }
 
@@ -268,9 +268,9 @@ impl CatchUp {
         self.caught_up.contains_key(&store) && !self.is_pulling(link)
     }
 
-    fn check_copy(&self, cx: &Context, store: &mut Store) {
+    fn check_copy(&self, now: Duration, store: &mut Store) {
         if self.complete_at.iter().any(|(voter, learned)| self.has_caught_up(*voter, *learned)) {
-            store.record_copy(cx.now);
+            store.record_copy(now);
         }
     }
 }
@@ -278,7 +278,7 @@ impl CatchUp {
 /// Sends a peer a page of the changes after number `after`. Returns that peer's progress in percent.
 pub(crate) fn handle_pull(cx: &mut Context, table: &mut Table, link: LinkId, after: u64) -> u32 {
     let last = table.journal.flush_changes();
-    let page = table.journal.learned_page(cx, &table.records, after);
+    let page = table.journal.learned_page(&cx.settings, &table.records, after);
     let more = matches!(page, Message::RevisedPage { more: true, .. });
     cx.outbox.send(&[link], &page);
     let percent = after.saturating_mul(100) / last.max(1);
@@ -286,18 +286,18 @@ pub(crate) fn handle_pull(cx: &mut Context, table: &mut Table, link: LinkId, aft
 }
 
 /// Sends a peer the chosen entry of each register, or the key's generation if that is later.
-pub(crate) fn handle_fetch(cx: &mut Context, records: &Records, link: LinkId, wanted: Vec<Register>) {
+pub(crate) fn handle_fetch(outbox: &mut Outbox, records: &Records, link: LinkId, wanted: Vec<Register>) {
     for register in wanted {
         let slot = records.find(&register.id);
         let generation = slot.map_or_else(|| records.floor_of(&register.id), |slot| records.generation(slot));
         if generation > register.generation {
-            cx.outbox.send(&[link], &Message::Stale { register, generation });
+            outbox.send(&[link], &Message::Stale { register, generation });
         } else if let Some(entry) = slot.and_then(|slot| records.learned(slot, register.generation)).cloned()
         {
-            cx.outbox.send(&[link], &Message::Chosen { register, entry });
+            outbox.send(&[link], &Message::Chosen { register, entry });
         } else if records.is_obsolete(&register.id) {
             // The row has expired since it was listed.
-            cx.outbox.send(&[link], &Message::Stale { generation: register.generation.next(), register });
+            outbox.send(&[link], &Message::Stale { generation: register.generation.next(), register });
         }
     }
 }

@@ -189,7 +189,7 @@ impl World {
         let (cx, (catch_up, store, registers)) = (&mut self.cx, &mut self.other);
         for (_, message) in cx.take_sent() {
             let Message::Fetch { registers: wanted } = message else { continue };
-            handle_fetch(cx, self.seat.records(), LINK, wanted);
+            handle_fetch(&mut cx.outbox, self.seat.records(), LINK, wanted);
             for (_, message) in cx.take_sent() {
                 let register = message.register().unwrap().clone();
                 let slot = registers.table.records.open(&register.id);

@@ -70,7 +70,7 @@ impl Reporter<'_> {
 
     /// A quorum that is up but cannot vote causes timeouts, against which a longer timeout may not help.
     fn missing_votes(&self) -> Option<Finding> {
-        let seats = self.peers.not_voting(self.cx, self.membership);
+        let seats = self.peers.not_voting(&self.cx.me, self.membership);
         if seats.is_empty() || self.peers.has_voting_quorum(self.cx, self.membership) {
             return None;
         }

@@ -64,8 +64,8 @@ impl Incarnations {
         self.quorum_since.is_some()
     }
 
-    pub(super) fn set_quorum(&mut self, cx: &Context, has_quorum: bool) {
-        self.quorum_since = has_quorum.then(|| self.quorum_since.unwrap_or(cx.now));
+    pub(super) fn set_quorum(&mut self, now: Duration, has_quorum: bool) {
+        self.quorum_since = has_quorum.then(|| self.quorum_since.unwrap_or(now));
     }
 
     /// Records a new link. Returns the node's earlier incarnations, which the link proves to have left.
@@ -102,8 +102,8 @@ impl Incarnations {
         }
     }
 
-    pub(super) fn mark_left(&mut self, cx: &Context, incarnation: Incarnation) {
-        self.get_or_insert(incarnation, cx.now).left = true;
+    pub(super) fn mark_left(&mut self, now: Duration, incarnation: Incarnation) {
+        self.get_or_insert(incarnation, now).left = true;
     }
 
     /// Whether an incarnation has certainly stopped.

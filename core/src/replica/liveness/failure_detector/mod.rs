@@ -17,9 +17,10 @@ use crate::paxos::QueryId;
 use crate::replica::client::Watches;
 use crate::replica::peers::{Electorate, Peers};
 use crate::replica::registers::{Records, Registers};
-use crate::replica::runtime::{Context, Event, Output, Timer};
+use crate::replica::runtime::{Context, Event, Outbox, Output, Timer};
 use crate::replica::time::constants::failure_detector::MIN_CHECK_INTERVAL;
-use crate::settings::millis;
+use crate::rules::Rules;
+use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map, Set};
 use crate::transport::LinkId;
 use crate::types::{Incarnation, Lease, Seat, Seats, SessionId};
@@ -77,8 +78,8 @@ impl SuspicionQuery {
 }
 
 /// Whether an incarnation only names TTL sessions, which send no heartbeats.
-fn is_exempt(cx: &Context, incarnation: Incarnation) -> bool {
-    incarnation.boot == SessionId::TTL_BOOT && cx.rules.ttl_sessions_are_not_suspected()
+fn is_exempt(rules: Rules, incarnation: Incarnation) -> bool {
+    incarnation.boot == SessionId::TTL_BOOT && rules.ttl_sessions_are_not_suspected()
 }
 
 impl FailureDetector {
@@ -89,8 +90,8 @@ impl FailureDetector {
 
     /// Counts no silence while stores of the previous roster may still acknowledge heartbeats. Safety does not need
     /// this, but it keeps the time that a holder has to stop its work.
-    pub(crate) fn outwait_overlap(&mut self, cx: &Context) {
-        self.incarnations.delay_grace(cx.settings.overlap());
+    pub(crate) fn outwait_overlap(&mut self, settings: &Settings) {
+        self.incarnations.delay_grace(settings.overlap());
     }
 
     /// Assumes that every recorded extension is granted until the end of the overlap.
@@ -113,7 +114,7 @@ impl FailureDetector {
 
     /// Records whether a quorum of seats is linked.
     pub(crate) fn set_quorum(&mut self, cx: &Context, has_quorum: bool) {
-        self.incarnations.set_quorum(cx, has_quorum);
+        self.incarnations.set_quorum(cx.now, has_quorum);
     }
 
     /// Whether a suspicion waits for confirmation.
@@ -154,7 +155,7 @@ impl FailureDetector {
         incarnation: Incarnation,
     ) {
         if incarnation != cx.me.incarnation() {
-            self.incarnations.mark_left(cx, incarnation);
+            self.incarnations.mark_left(cx.now, incarnation);
             self.check(cx, electorate, registers, watches, incarnation);
         }
     }
@@ -179,13 +180,13 @@ impl FailureDetector {
         }
         let includes_ttl = !cx.rules.ttl_sessions_are_not_suspected();
         let owners = registers.table.leases.owners(includes_ttl).chain(watches.monitored_incarnations());
-        let owners: Set<Incarnation> = owners.copied().filter(|owner| !is_exempt(cx, *owner)).collect();
+        let owners: Set<Incarnation> = owners.copied().filter(|owner| !is_exempt(cx.rules, *owner)).collect();
         // Drop obsolete queries. A node that is back must be suspected from scratch. If it has no attached keys left,
         // another seat's query succeeded first, and this one may never be answered.
         let is_obsolete = |of: &&Incarnation| !owners.contains(of) || !self.incarnations.suspects(cx, of);
         let obsolete: Vec<Incarnation> = self.queries.keys().filter(is_obsolete).copied().gather();
         if cx.rules.suspicion_is_fresh() {
-            obsolete.iter().for_each(|of| drop(self.drop_query(cx, of)));
+            obsolete.iter().for_each(|of| drop(self.drop_query(cx.rules, of)));
         }
         self.misses_an_owner = false;
         for owner in owners {
@@ -225,7 +226,7 @@ impl FailureDetector {
     ) {
         let matters = registers.table.leases.is_owner(&incarnation) || watches.is_monitored(&incarnation);
         if !matters
-            || is_exempt(cx, incarnation)
+            || is_exempt(cx.rules, incarnation)
             || !self.incarnations.suspects(cx, &incarnation)
             || !electorate.may_vote()
         {
@@ -244,7 +245,7 @@ impl FailureDetector {
         if leases.is_empty() {
             return;
         }
-        let (old, query) = (self.drop_query(cx, &incarnation), cx.next_query());
+        let (old, query) = (self.drop_query(cx.rules, &incarnation), cx.next_query());
         // The seats that can confirm may be slower than the quorum that sets the pace.
         let (first, extension) = old.as_ref().map_or((query.number, Duration::ZERO), |old| {
             (old.first, old.extension.saturating_add(retry_interval * u32::from(old.has_late_reply)))
@@ -270,9 +271,9 @@ impl FailureDetector {
         self.tally(cx, electorate, registers, watches, incarnation);
     }
 
-    fn drop_query(&mut self, cx: &Context, incarnation: &Incarnation) -> Option<SuspicionQuery> {
+    fn drop_query(&mut self, rules: Rules, incarnation: &Incarnation) -> Option<SuspicionQuery> {
         let query = self.queries.remove(incarnation)?;
-        if cx.rules.suspicion_is_fresh() {
+        if rules.suspicion_is_fresh() {
             self.by_number.remove(&query.number);
         }
         Some(query)
@@ -309,7 +310,7 @@ impl FailureDetector {
         let silent = self.incarnations.silence(cx, &incarnation, linked_since);
         let silent = silent.filter(|silent| *silent >= cx.settings.session_grace);
         if let Some(silent) = silent
-            && !is_exempt(cx, incarnation)
+            && !is_exempt(cx.rules, incarnation)
             && peers.electorate().may_vote()
         {
             let lost_for = millis(silent);
@@ -364,7 +365,7 @@ impl FailureDetector {
         if suspect < needed || !still {
             return;
         }
-        let Some(query) = self.drop_query(cx, &incarnation) else { return };
+        let Some(query) = self.drop_query(cx.rules, &incarnation) else { return };
         for lease in query.leases {
             // The news that a node has left can overtake the decision of its last release, and the end of its watch of
             // its own session. Both have usually arrived by now.
@@ -449,7 +450,7 @@ impl FailureDetector {
 
 /// Passes a seat's acknowledgement of a relayed heartbeat back to the heartbeat's sender.
 pub(crate) fn handle_relayed_ack(
-    cx: &mut Context,
+    outbox: &mut Outbox,
     peers: &Peers,
     seat: Seat,
     incarnation: Incarnation,
@@ -457,7 +458,7 @@ pub(crate) fn handle_relayed_ack(
     terms: Terms,
 ) {
     if let Some(owner) = peers.link_of(incarnation) {
-        cx.outbox.send(&[owner], &Message::HeartbeatAck { number, seat, terms });
+        outbox.send(&[owner], &Message::HeartbeatAck { number, seat, terms });
     }
 }
 

@@ -17,7 +17,9 @@ use std::time::Duration;
 use super::extension::{self, Level};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Records;
-use crate::replica::runtime::{Context, Event, Liveness, Output, Timer, own_session};
+use crate::replica::runtime::{
+    Context, Event, Identity, Liveness, Outbox, Output, Timer, Timers, own_session,
+};
 use crate::replica::time::constants::sessions::LATE_ACK_RETENTION;
 use crate::sorted::{Gather, Map, Set};
 use crate::timer::Moment;
@@ -154,7 +156,7 @@ impl Sessions {
     /// Starts heartbeats for the first open session, unless they are still running.
     fn start_heartbeats(&mut self, cx: &mut Context, electorate: &Electorate) {
         if self.continues_idle(cx) && self.is_answered(cx) {
-            return self.schedule_suspension(cx);
+            return self.schedule_suspension(&mut cx.timers);
         }
         (self.acknowledged, self.suspended) = (None, true);
         self.heartbeats.clear();
@@ -163,12 +165,12 @@ impl Sessions {
 
     /// Whether heartbeats go on without a session. Extended ones would cause writes.
     fn continues_idle(&self, cx: &Context) -> bool {
-        self.schedule.is_in_use(cx) && self.demand.level(cx.now) == Level::NONE
+        self.schedule.is_in_use(cx.now) && self.demand.level(cx.now) == Level::NONE
     }
 
-    fn schedule_suspension(&self, cx: &mut Context) {
+    fn schedule_suspension(&self, timers: &mut Timers) {
         if let Some(until) = self.answered_until().filter(|_| !self.open.is_empty()) {
-            cx.timers.set(until, Timer::Suspend);
+            timers.set(until, Timer::Suspend);
         }
     }
 
@@ -182,7 +184,7 @@ impl Sessions {
             opening.iter().filter_map(|n| Some((*n, self.open.get(n)?.call))).gather();
         self.changed.extend(opening);
         // Publish the state first, so that an owner never sees a session without its actual state.
-        self.publish(cx);
+        self.publish(&mut cx.outbox);
         let incarnation = cx.me.incarnation();
         for (n, call) in calls {
             cx.timers.cancel(Timer::OpenSession(n));
@@ -199,7 +201,7 @@ impl Sessions {
             self.changed.insert(*n);
             self.closed.push(*n);
         }
-        self.publish(cx);
+        self.publish(&mut cx.outbox);
         for open in std::mem::take(&mut self.open).into_values() {
             cx.outbox.output(Output::Opened { call: open.call, result: Err(error.clone()) });
         }
@@ -248,7 +250,7 @@ impl Sessions {
     fn send_heartbeat(&mut self, cx: &mut Context, electorate: &Electorate) {
         self.count += 1;
         let number = self.episodes.next_heartbeat(cx.now, self.demand.level(cx.now), self.count);
-        if extension::is_enabled(cx) {
+        if extension::is_enabled(&cx.settings) {
             self.demand.record_sent(cx.now, number);
         }
         let oldest = cx.now.saturating_sub(self.suspend_after);
@@ -269,7 +271,7 @@ impl Sessions {
         };
         let relay =
             electorate.seats().filter(|seat| electorate.own() != Some(*seat) && silent(seat)).gather();
-        let links = self.schedule.recipients(cx, electorate, self.suspend_after);
+        let links = self.schedule.recipients(cx.now, electorate, self.suspend_after);
         cx.outbox.send(&links, &Message::Heartbeat { number, relay });
         if let Some(seat) = electorate.own().filter(|_| electorate.hears_sessions(cx)) {
             match Level::of_heartbeat(number) {
@@ -281,7 +283,7 @@ impl Sessions {
                 _ => cx.emit(Event::ToSelf(Message::Heartbeat { number, relay: Vec::new() })),
             }
         }
-        let interval = self.schedule.interval(cx, self.suspend_after);
+        let interval = self.schedule.interval(cx.now, self.suspend_after);
         // Retry sooner while suspended, because there may have been no seat that could reply.
         let interval = if self.suspended { interval.min(cx.settings.heartbeat) } else { interval };
         cx.timers.set(cx.after(interval), Timer::Heartbeat);
@@ -321,7 +323,7 @@ impl Sessions {
         number: u64,
         seat: Seat,
     ) {
-        self.schedule.record_reply(cx, link);
+        self.schedule.record_reply(cx.now, link);
         if let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number)
             && electorate.claimant(seat) == Some(link)
         {
@@ -362,12 +364,12 @@ impl Sessions {
         } else {
             self.record_late_ack(cx);
         }
-        self.schedule_suspension(cx);
+        self.schedule_suspension(&mut cx.timers);
     }
 
     /// If no extension is coming, the user has to learn why no session opens.
     fn record_late_ack(&mut self, cx: &Context) {
-        if self.suspended && (!extension::is_enabled(cx) || self.demand.is_overdue(cx.now)) {
+        if self.suspended && (!extension::is_enabled(&cx.settings) || self.demand.is_overdue(cx.now)) {
             self.late_acks = self.late_acks.saturating_add(1);
         }
     }
@@ -392,7 +394,7 @@ impl Sessions {
             if cx.rules.suspended_is_final() {
                 self.suspensions += 1;
             }
-            self.publish(cx);
+            self.publish(&mut cx.outbox);
         }
     }
 
@@ -404,14 +406,13 @@ impl Sessions {
     }
 
     /// Marks the open sessions on a page of ended leases whose end has been learned.
-    pub(crate) fn check_ends(&mut self, cx: &Context, records: &Records, page: &KeyId) {
+    pub(crate) fn check_ends(&mut self, me: &Identity, records: &Records, page: &KeyId) {
         let Some(leases) = Span::of(page).map(|span| span.leases()) else { return };
-        let (Some(first), Some(last)) =
-            (own_session(&cx.me, leases.start()), own_session(&cx.me, leases.end()))
+        let (Some(first), Some(last)) = (own_session(me, leases.start()), own_session(me, leases.end()))
         else {
             return;
         };
-        let incarnation = cx.me.incarnation();
+        let incarnation = me.incarnation();
         for n in self.open.range(first..=last).map(|(n, _)| *n).gather() {
             if records.has_ended(&SessionId { incarnation, n }.lease()) {
                 self.record_end(n);
@@ -428,7 +429,7 @@ impl Sessions {
     }
 
     /// Notifies owners of state changes, and removes the sessions that have ended.
-    pub(crate) fn publish(&mut self, cx: &mut Context) {
+    pub(crate) fn publish(&mut self, outbox: &mut Outbox) {
         if self.changed.is_empty() {
             return;
         }
@@ -443,7 +444,7 @@ impl Sessions {
             );
             if open.published != Some(state) {
                 open.published = Some(state);
-                cx.outbox.output(Output::Session { n, state });
+                outbox.output(Output::Session { n, state });
             }
             if open.ended {
                 self.by_call.remove(&open.call);

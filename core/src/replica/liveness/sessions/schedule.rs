@@ -32,8 +32,8 @@ impl Schedule {
     }
 
     /// Whether a session was open recently, and heartbeats have not stopped since.
-    pub(super) fn is_in_use(&self, cx: &Context) -> bool {
-        cx.now < self.in_use_until
+    pub(super) fn is_in_use(&self, now: Duration) -> bool {
+        now < self.in_use_until
     }
 
     pub(super) fn stop(&mut self) {
@@ -47,13 +47,13 @@ impl Schedule {
         self.epoch = self.epoch.max(Some(epoch));
     }
 
-    pub(super) fn interval(&self, cx: &Context, suspend_after: Duration) -> Duration {
-        let count = if cx.now < self.is_new_until { PER_TIMEOUT_IN_NEW_EPOCH } else { PER_TIMEOUT };
+    pub(super) fn interval(&self, now: Duration, suspend_after: Duration) -> Duration {
+        let count = if now < self.is_new_until { PER_TIMEOUT_IN_NEW_EPOCH } else { PER_TIMEOUT };
         (suspend_after / count).min(MAX_INTERVAL)
     }
 
-    pub(super) fn record_reply(&mut self, cx: &Context, link: LinkId) {
-        self.replied.insert(link, cx.now);
+    pub(super) fn record_reply(&mut self, now: Duration, link: LinkId) {
+        self.replied.insert(link, now);
     }
 
     pub(super) fn link_lost(&mut self, link: LinkId) {
@@ -63,12 +63,12 @@ impl Schedule {
     /// The seats, and stores that have just lost their seats but still reply.
     pub(super) fn recipients(
         &self,
-        cx: &Context,
+        now: Duration,
         electorate: &Electorate,
         suspend_after: Duration,
     ) -> Vec<LinkId> {
         let seats = electorate.claimant_links();
-        let recent = self.replied.iter().filter(|(_, at)| cx.now.saturating_sub(**at) < suspend_after);
+        let recent = self.replied.iter().filter(|(_, at)| now.saturating_sub(**at) < suspend_after);
         seats
             .iter()
             .chain(recent.map(|(link, _)| link).filter(|link| !seats.contains(link)))

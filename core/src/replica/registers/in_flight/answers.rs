@@ -55,7 +55,7 @@ fn own_leases(records: &Records, pending: &Pending) -> OwnLeases {
 pub(in super::super) fn answer_with_hints(cx: &mut Context, record: &KeyRecord, attempt: &mut Attempt) {
     let generation = attempt.generation;
     let Some(learned) = record.held().learned(generation).filter(|entry| entry.is_mutable()) else { return };
-    let hint = Evidence::Hint { learned, offer: passengers::offer(cx, attempt, learned) };
+    let hint = Evidence::Hint { learned, offer: passengers::offer(cx.rules, attempt, learned) };
     retain(&mut attempt.pending, &mut |pending| {
         decide(cx.rules, generation, pending, hint).deliver(cx, generation, pending)
     });

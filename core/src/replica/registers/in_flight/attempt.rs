@@ -14,7 +14,7 @@ use crate::paxos::{Proposer, QueryId, Reader};
 use crate::replica::policy::queue::Line;
 use crate::replica::policy::quota::Share;
 use crate::replica::policy::timeouts::{self, Awaited};
-use crate::replica::runtime::{Context, Origin, Slot};
+use crate::replica::runtime::{Context, Identity, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::Set;
 use crate::transport::LinkId;
@@ -322,9 +322,9 @@ impl Attempt {
     }
 
     /// The query that is in progress, to be sent again.
-    pub(in super::super) fn current_query(&self, cx: &Context, id: &KeyId) -> Option<Message> {
+    pub(in super::super) fn current_query(&self, me: &Identity, id: &KeyId) -> Option<Message> {
         let register = Register { id: id.clone(), generation: self.generation };
-        let query = QueryId { opening: cx.me.opening, number: self.query };
+        let query = QueryId { opening: me.opening, number: self.query };
         Some(match &self.stage {
             Stage::Reading { reader, asked } => {
                 Message::Read { query, epoch: reader.epoch(), register, asked: asked.to_wire() }

@@ -339,7 +339,7 @@ impl Attempts {
     pub(crate) fn resend_to(&self, cx: &mut Context, records: &Records, link: LinkId) {
         for slot in self.sorted_slots(records) {
             let attempt = self.running(slot).zip(records.id(slot));
-            if let Some(query) = attempt.and_then(|(attempt, id)| attempt.current_query(cx, id)) {
+            if let Some(query) = attempt.and_then(|(attempt, id)| attempt.current_query(&cx.me, id)) {
                 cx.outbox.send(&[link], &query);
             }
         }
@@ -353,7 +353,7 @@ impl Attempts {
             && attempt.has_proposed()
             && record.held().learned(attempt.generation).is_some()
             && attempt.retries.resent.insert(to.seat)
-            && let Some(accept) = attempt.current_query(cx, id)
+            && let Some(accept) = attempt.current_query(&cx.me, id)
         {
             to.reply(cx, accept);
         }

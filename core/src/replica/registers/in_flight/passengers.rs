@@ -12,6 +12,7 @@ use super::decision::{Carrier, Evidence, Offer, decide};
 use super::pending::{Goal, Pending, retain};
 use super::swap::Swap;
 use crate::replica::runtime::Context;
+use crate::rules::Rules;
 use crate::types::{Entry, SwapId};
 use crate::wire::SwapKind;
 
@@ -20,9 +21,9 @@ const MAX_OFFERED: u16 = 16_384;
 /// Assigns the waiting sets to the next swap of a set that is about to get `learned` as its hint.
 ///
 /// That swap does not exist yet, so it takes effect after their calls began, even if another seat proposes it.
-pub(in super::super) fn offer(cx: &Context, attempt: &mut Attempt, learned: &Entry) -> Option<Offer> {
+pub(in super::super) fn offer(rules: Rules, attempt: &mut Attempt, learned: &Entry) -> Option<Offer> {
     let generation = attempt.generation;
-    let has_lost = |swap: &Swap| swap.expected.generation == generation && swap.takes_hint(cx.rules, learned);
+    let has_lost = |swap: &Swap| swap.expected.generation == generation && swap.takes_hint(rules, learned);
     let mut unheld =
         attempt.pending.iter().filter(|pending| !pending.place.is_held()).filter_map(Pending::swap);
     let carrier = unheld.find(|swap| matches!(swap.kind, SwapKind::Set { .. }) && has_lost(swap))?.request;

@@ -415,7 +415,7 @@ impl ProposerHandler<'_> {
             _ => false,
         };
         let is_useful = !has_failed && !attempt.pending.is_empty();
-        let Some(query) = attempt.current_query(cx, record.id()).filter(|_| is_useful) else {
+        let Some(query) = attempt.current_query(&cx.me, record.id()).filter(|_| is_useful) else {
             (attempt.in_force, attempt.stage) = (InForce::Unknown, Stage::Idle);
             return self.attempts.wake(slot);
         };

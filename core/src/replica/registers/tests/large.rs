@@ -115,7 +115,7 @@ fn many_missed_ends_are_merged_in_several_turns() {
     let latch = |n: usize| Lease::Latch { nonce: (n as u128).to_be_bytes() };
     let (mut behind, mut ahead) = (Bench::with_keys(KEYS, latch), Bench::new());
     (0..KEYS).for_each(|n| ahead.learn_first(&latch(n).end(), Entry::of_end()));
-    let page = ahead.registers.table.journal.learned_page(&ahead.cx, ahead.registers.records(), 0);
+    let page = ahead.registers.table.journal.learned_page(&ahead.cx.settings, ahead.registers.records(), 0);
     let Message::RevisedPage { ended, .. } = page else { panic!("not expected: {page:?}") };
     let turns = [(); 3].map(|()| behind.registers.learner(&mut behind.cx).merge_ended(&ended));
     assert_eq!(turns, [false, false, true]);

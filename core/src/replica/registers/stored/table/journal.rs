@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use super::records::{Dirty, Records};
-use crate::replica::runtime::{Context, Page, Slot, take_list};
-use crate::settings::millis;
+use crate::replica::runtime::{Page, Slot, take_list};
+use crate::settings::{Settings, millis};
 use crate::types::{Entry, Generation, Register, is_page};
 use crate::wire::{Decision, EndedLeases, Message};
 
@@ -149,8 +149,8 @@ impl Journal {
     /// A change moves its key to the end of the list. So everything that was decided at some moment is in the pages
     /// that are requested after it, up to the first that has no more. A plain receipt is left out if a full one
     /// covers it.
-    pub(crate) fn learned_page(&self, cx: &Context, records: &Records, after: u64) -> Message {
-        let mut page = Page::new(&cx.settings);
+    pub(crate) fn learned_page(&self, settings: &Settings, records: &Records, after: u64) -> Message {
+        let mut page = Page::new(settings);
         let (mut items, mut ended, mut revisions) = (Vec::new(), Vec::new(), Vec::new());
         let (mut upto, mut more) = (after, false);
         for record in records.changed_after(after) {

@@ -7,6 +7,8 @@
 //! but never in force, because the store flags the lease in every later reply. Seats end an intent's latch with its
 //! session. The slots of a barrier are dropped in the same way once it is open, because any party then passes.
 
+use std::time::Duration;
+
 use super::Table;
 use super::held::Held;
 use super::records::{Dirty, Records};
@@ -63,11 +65,11 @@ impl Table {
         }
     }
 
-    fn raise_horizon(&mut self, cx: &Context, id: Option<&KeyId>, horizon: Horizon) {
+    fn raise_horizon(&mut self, now: Duration, id: Option<&KeyId>, horizon: Horizon) {
         let row = Horizon::row(id);
         if self.records.horizon_in(&row) < Some(horizon) {
             self.write_page(&row, Value::from_wire(&horizon.0));
-            self.journal.write_soon(cx.now);
+            self.journal.write_soon(now);
         }
     }
 
@@ -84,7 +86,7 @@ impl Table {
         } else if let Some((id, horizon)) = Horizon::of_row(row, value)
             && cx.rules.catch_up_with_horizons()
         {
-            self.raise_horizon(cx, id.as_ref(), horizon);
+            self.raise_horizon(cx.now, id.as_ref(), horizon);
         }
     }
 
@@ -96,13 +98,13 @@ impl Table {
             if self.records.is_obsolete(row)
                 || row.own_lease().is_some() && !cx.rules.rows_outlast_their_lease()
             {
-                self.discard(cx, row);
+                self.discard(cx.now, row);
             }
             return;
         };
         if let Some(Receipt { writer, id, version }) = Receipt::of_row(row, value) {
             if cx.rules.receipts_leave_a_horizon() {
-                self.raise_horizon(cx, Some(&id), Horizon(version));
+                self.raise_horizon(cx.now, Some(&id), Horizon(version));
             }
             debug_assert!(
                 self.records.horizon_in(&Horizon::row(Some(&id))) >= Some(Horizon(version))
@@ -111,27 +113,27 @@ impl Table {
             );
             let swap = SwapId::from(writer);
             if self.records.last_winner(&swap.plain_row()) <= Some(swap) {
-                self.discard(cx, &swap.plain_row());
+                self.discard(cx.now, &swap.plain_row());
             }
-            self.discard(cx, row);
+            self.discard(cx.now, row);
         } else if let Some((Some(id), horizon)) = Horizon::of_row(row, value)
             && self.records.find(&id).is_none()
         {
             let end = Horizon::end_of(horizon.0.generation);
             if horizon == end {
                 if cx.rules.compacted_keys_share_a_horizon() {
-                    self.raise_horizon(cx, None, end);
+                    self.raise_horizon(cx.now, None, end);
                 }
-                self.discard(cx, row);
+                self.discard(cx.now, row);
             } else if horizon.0.generation < self.records.floor {
                 // A spare cannot tell a compacted key from one that it has yet to fetch, so it needs this step.
-                self.raise_horizon(cx, Some(&id), end);
+                self.raise_horizon(cx.now, Some(&id), end);
             }
         }
     }
 
     /// Resets a record. The next batch deletes its row, unless it is used again before that.
-    pub(super) fn discard(&mut self, cx: &Context, row: &KeyId) {
+    pub(super) fn discard(&mut self, now: Duration, row: &KeyId) {
         let Some(slot) = self.records.find(row) else { return };
         let floor = self.records.floor_of(row);
         if let Some(record) = self.records.opened_mut(slot) {
@@ -140,6 +142,6 @@ impl Table {
         self.records.set_change(slot, 0);
         self.records.recount(slot);
         self.journal.mark(&mut self.records, slot, Dirty::Lazy);
-        self.journal.write_soon(cx.now);
+        self.journal.write_soon(now);
     }
 }

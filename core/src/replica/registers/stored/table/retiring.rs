@@ -30,6 +30,7 @@
 use super::Table;
 use super::records::{KeyRecord, Records};
 use crate::replica::runtime::{Context, Page};
+use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::types::{
     Bootstrap, ENDED, Ended, Entry, Epoch, Generation, KeyId, Lease, NextRoster, Retired, RetiringRoster,
@@ -87,17 +88,17 @@ impl Table {
         if let Some(epoch) = Bootstrap::ends_epoch(row) {
             // A restart reads the floor from the roster under which this store last voted.
             if epoch.next() != voted_in && self.records.covering_roster(row).is_some() {
-                self.discard(cx, row);
+                self.discard(cx.now, row);
             }
             return;
         }
         let Some(span) = Span::of(row).filter(|span| span.level < Span::TOP) else { return };
         if self.records.is_retired(&span) || self.records.is_orphaned(&span) {
-            return self.discard(cx, row);
+            return self.discard(cx.now, row);
         }
         let is_spent = (span.is_perishable() || self.ended_on(row).is_full())
             && self.next_page(&span).is_some_and(|next| next.last_change() <= perished)
-            && !self.is_in_use(cx, &span);
+            && !self.is_in_use(cx.rules, &span);
         self.spent.extend(is_spent.then(|| row.clone()));
     }
 
@@ -113,9 +114,9 @@ impl Table {
     }
 
     /// A claim that waits has no entry yet, but the session that was opened for it has one.
-    fn is_in_use(&self, cx: &Context, span: &Span) -> bool {
+    fn is_in_use(&self, rules: Rules, span: &Span) -> bool {
         let has_entry = |span: &Span| self.leases.among(&span.leases()).next().is_some();
-        (has_entry(span) || span.openers().as_ref().is_some_and(has_entry)) && cx.rules.retire_unused_only()
+        (has_entry(span) || span.openers().as_ref().is_some_and(has_entry)) && rules.retire_unused_only()
     }
 
     /// The roster that ends a compaction. There is a `floor` only if a quorum is frozen, and this store therefore knows
@@ -127,7 +128,7 @@ impl Table {
         }
         let (mut capacity, mut pages) = (Page::new(&cx.settings), Vec::new());
         for page in self.spent.iter().filter(|_| floor.is_some() || !cx.rules.retire_when_frozen()) {
-            let is_unused = Span::of(page).is_some_and(|span| !self.is_in_use(cx, &span));
+            let is_unused = Span::of(page).is_some_and(|span| !self.is_in_use(cx.rules, &span));
             if is_unused && capacity.add_bytes(page.bytes().len() + 8) {
                 pages.push(page.clone());
             }
@@ -150,7 +151,7 @@ impl Table {
             self.records.rosters_from(since).filter(|(_, record)| record.held.newest_learned().is_none());
         for id in open.map(|(_, record)| record.id.clone()).gather() {
             if self.records.covering_roster(&id).is_some() {
-                self.discard(cx, &id);
+                self.discard(cx.now, &id);
             }
         }
     }
