@@ -58,6 +58,7 @@ impl Inbox {
             }
             _ => None,
         };
+        debug_assert!(self.bytes.available_permits() <= self.max_bytes, "the byte budget has grown");
         self.events.send(Delivery { event, _bytes: bytes }).await.map_err(|_| Stopped)
     }
 

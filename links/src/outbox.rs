@@ -40,6 +40,7 @@ pub struct Outbox {
 #[derive(Debug, Default)]
 struct Queue {
     frames: VecDeque<(Vec<u8>, Unsent)>,
+    /// The length of all `frames`. They also count as outstanding.
     bytes: usize,
     /// Held until the link is down.
     closing: Option<Unsent>,
@@ -83,6 +84,9 @@ impl Outbox {
         let unsent = self.outstanding.add(frame.len());
         queue.bytes += frame.len();
         queue.frames.push_back((frame, unsent));
+        let is_within_limits = queue.frames.len() <= frames && queue.bytes <= bytes;
+        debug_assert!(is_within_limits || queue.frames.len() == 1, "only a first frame exceeds the limits");
+        debug_assert!(queue.bytes <= self.outstanding.bytes(), "a flush would not wait for these frames");
         drop(queue);
         self.filled.notify_one();
         true
@@ -95,6 +99,7 @@ impl Outbox {
                 let mut queue = self.queue();
                 if let Some((frame, unsent)) = queue.frames.pop_front() {
                     queue.bytes -= frame.len();
+                    debug_assert!(queue.bytes == 0 || !queue.frames.is_empty(), "bytes without a frame");
                     return Some((frame, unsent));
                 }
                 if queue.closing.is_some() {

@@ -60,8 +60,10 @@ impl Outstanding {
 
 impl Drop for Unsent {
     fn drop(&mut self) {
-        self.outstanding.bytes.fetch_sub(self.bytes, Ordering::AcqRel);
-        if self.outstanding.count.fetch_sub(1, Ordering::AcqRel) == 1 {
+        let bytes = self.outstanding.bytes.fetch_sub(self.bytes, Ordering::AcqRel);
+        let count = self.outstanding.count.fetch_sub(1, Ordering::AcqRel);
+        debug_assert!(count > 0 && bytes >= self.bytes, "an item counts until its guard is dropped");
+        if count == 1 {
             self.outstanding.waker.wake();
         }
     }

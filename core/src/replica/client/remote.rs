@@ -418,6 +418,7 @@ impl Remote {
         let call = self.calls.remove(&id)?;
         self.window.remove(id);
         call.tries.numbers().for_each(|number| _ = self.by_number.remove(&number));
+        debug_assert!(!self.calls.is_empty() || self.by_number.is_empty(), "a try has outlived its call");
         timers.cancel(Timer::TryAnotherSeat(id));
         timers.cancel(Timer::Call(id));
         Some(call)

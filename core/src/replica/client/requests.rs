@@ -311,6 +311,10 @@ impl Requests {
             Some(Waiting::Key(_, upload)) => self.uploads -= u64::from(upload),
             _ => {}
         }
+        debug_assert!(
+            self.uploads == 0 || !self.waiting.is_empty(),
+            "only waiting requests count as uploads"
+        );
         waiting
     }
 

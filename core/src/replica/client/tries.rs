@@ -41,6 +41,7 @@ impl Tries {
             previous.state = State::Abandoned;
         }
         self.earlier.push(previous);
+        debug_assert!(self.earlier.iter().all(|one| one.state != State::Open), "only the latest try is open");
         let dropped = (self.earlier.len() > MAX_EARLIER).then(|| self.earlier.remove(0))?;
         self.has_dropped_abandoned |= dropped.state == State::Abandoned;
         Some(dropped.number)

@@ -47,7 +47,8 @@ impl Window {
         }
         let id = *self.queued.iter().next()?;
         self.queued.remove(&id);
-        self.admitted.insert(id);
+        let is_new = self.admitted.insert(id);
+        debug_assert!(is_new, "a call is either queued or admitted");
         Some(id)
     }
 

@@ -139,6 +139,7 @@ impl Coordinator {
         records: &Records,
         needed: usize,
     ) -> Verdict {
+        debug_assert!(self.step.is_some() || self.poll.is_none(), "a poll ends with its pause");
         let Some(step) = self.step else { return Verdict::Pending };
         let (electorate, elapsed) = (view.peers.electorate(), cx.now.saturating_sub(self.since));
         let (links, is_able) = (electorate.voter_links(), electorate.may_vote() && electorate.has_quorum());

@@ -102,6 +102,7 @@ impl<T> Poll<T> {
             }
             None => {
                 self.replies.insert(index, (from, reply));
+                debug_assert!(self.replies.is_sorted_by(|one, next| one.0 < next.0), "a seat counts once");
                 Counted::First
             }
         }

@@ -99,6 +99,7 @@ impl InFlight {
         self.is_blocked &= bytes >= share.bytes;
         self.bytes = self.bytes + u64::from(bytes) - u64::from(share.bytes);
         share.bytes = bytes;
+        debug_assert!(!self.is_blocked || self.bytes > 0, "no proposal is left to unblock the queue");
     }
 
     pub(crate) fn remove(&mut self, slot: Slot, mut share: Share) {

@@ -101,6 +101,8 @@ impl Frames {
         let Some(at) = self.links.iter().position(|queue| queue.link == link) else { return Vec::new() };
         let queue = self.links.remove(at);
         self.bytes -= queue.bytes;
+        debug_assert_eq!(self.bytes, self.links.iter().map(|queue| queue.bytes).sum::<usize>());
+        debug_assert!(self.links.is_sorted_by_key(|queue| queue.link));
         let mut frames = Vec::new();
         queue.finish(&mut |frame| frames.push(frame));
         frames

@@ -108,6 +108,10 @@ impl Pace {
         }
         let number = self.last.next();
         self.last = number;
+        debug_assert!(
+            self.pending.back().is_none_or(|last| last.number < number),
+            "the oldest echo is first"
+        );
         self.pending.push_back(Echo { number, due, sent: now, seats: Seats::default() });
         Some(number)
     }

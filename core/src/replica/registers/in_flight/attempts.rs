@@ -488,6 +488,12 @@ impl Attempts {
             is_idle || attempt.timer.due.is_some(),
             "it has no timer, so a lost message would stop it"
         );
+        debug_assert!(
+            attempt.timer.due.is_none_or(|due| self.timers.contains(&(due, slot))),
+            "its timer is not indexed"
+        );
+        debug_assert!(self.timers.len() <= self.slots.len(), "an attempt has one timer");
+        debug_assert!(records.get(slot).is_some_and(|record| record.is_pinned()), "its key is not pinned");
         if matches!(attempt.stage, Stage::Reading { .. } | Stage::Proposing { .. }) {
             debug_assert_eq!(self.queried(attempt.query), Some(slot), "its replies would not find it");
         }

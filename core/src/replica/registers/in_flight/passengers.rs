@@ -47,6 +47,7 @@ pub(in super::super) fn answer(cx: &mut Context, attempt: &mut Attempt, learned:
     let won = attempt.winner;
     let Some(carrier) = attempt.swaps().find(|swap| Some(swap.request) == won) else { return };
     let SwapKind::Set { offered } = &mut carrier.kind else { return };
+    debug_assert!(*offered <= carrier.skipped, "only skipped revisions are given out");
     let (request, expected, spare) = (carrier.request, carrier.expected, std::mem::take(offered));
     let (generation, mut carrier) = (attempt.generation, Carrier { request, learned, expected, spare });
     retain(&mut attempt.pending, &mut |pending| {

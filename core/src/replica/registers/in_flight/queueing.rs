@@ -138,6 +138,12 @@ impl Attempt {
             let index = self.queued.partition_point(|other| other.place.arrival() >= pending.place.arrival());
             self.queued.insert(index, pending);
         }
+        debug_assert!(
+            self.queued
+                .last_chunk()
+                .is_none_or(|[next, oldest]| oldest.place.arrival() <= next.place.arrival()),
+            "the oldest is last"
+        );
         self.pending.push(self.queued.remove(self.queued.len() - 1));
     }
 }

@@ -322,6 +322,10 @@ impl ProposerHandler<'_> {
             false => self.cx.next_round(seen),
         };
         let ballot = Ballot { epoch: self.electorate.epoch(), round, seat, opening: self.cx.me.opening };
+        debug_assert!(
+            round > seen || round == Round(u64::MAX),
+            "a ballot is above all that were used or seen"
+        );
         let query = self.attempts.next_query(self.cx, slot);
         let asked = self.subjects_to_ask(slot, own.as_ref());
         let base = self.records.learned(slot, register.generation).cloned();
@@ -343,6 +347,11 @@ impl ProposerHandler<'_> {
     fn propose_in_round_zero(&mut self, slot: Slot, register: Register, entry: Entry) {
         let Some(seat) = expected(self.electorate.own()) else { return };
         debug_assert!(self.attempts.may_skip_phase_1() && self.electorate.may_vote());
+        debug_assert!(
+            self.records.get(slot).is_some_and(|record| self.records.home(record) == seat)
+                || !self.cx.rules.home_only(),
+            "only the home seat uses round 0"
+        );
         self.cx.counters.proposed_at_home += 1;
         let ballot =
             Ballot { epoch: self.electorate.epoch(), round: Round(0), seat, opening: self.cx.me.opening };

@@ -70,6 +70,7 @@ impl Leases {
 
     pub(super) fn detach(&mut self, records: &Records, lease: &Lease, key: Slot) {
         let Some(keys) = self.attached.get_mut(lease) else { return };
+        debug_assert!(!keys.is_empty(), "a lease without keys is removed");
         if keys.remove(&key)
             && let Some(order) = self.ordered.get_mut(lease)
         {
@@ -138,6 +139,7 @@ impl Leases {
     pub(super) fn take_deferred(&mut self) -> Option<Slot> {
         let lease = self.deferred.keys().next()?.clone();
         let keys = self.deferred.get_mut(&lease)?;
+        debug_assert!(!keys.is_empty(), "an empty set would block all later ones");
         let key = *keys.first()?;
         keys.remove(&key);
         if keys.is_empty() {

@@ -89,7 +89,7 @@ impl KeyRecord {
         self.pins == 0 && self.dirty == Dirty::Clean
     }
 
-    pub(super) fn is_pinned(&self) -> bool {
+    pub(crate) fn is_pinned(&self) -> bool {
         self.pins > 0
     }
 
