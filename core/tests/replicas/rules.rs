@@ -193,9 +193,8 @@ fn a_replacement_that_lost_to_a_compaction_is_requested_again_at_once() {
         world.link_all(&[1, 2, 3]);
         // The spare's timeout grows with each request.
         world.pass(16);
-        turn(&mut world, 1);
         world.arrives = None;
-        world.pass(1);
+        turn(&mut world, 1);
         world.holder(1, 3) != lost
     });
 }

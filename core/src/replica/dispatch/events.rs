@@ -65,6 +65,7 @@ impl Replica {
                 self.update_probed_seats();
                 self.quota_handler().review_quotas();
                 self.propose_seats();
+                self.spare.retry_if_lost(&mut self.cx, &self.membership, &self.peers);
                 self.registers.repeat_places(&mut self.cx, self.peers.electorate());
                 self.remote.ask_seats(&mut self.cx, self.peers.electorate());
             }

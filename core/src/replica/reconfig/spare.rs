@@ -68,6 +68,19 @@ impl Spare {
         }
     }
 
+    /// Repeats a request that has lost to another roster. At the next tick it could meet the next compaction, and so on
+    /// for ever, because those start at ticks too.
+    pub(crate) fn retry_if_lost(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
+        if let Some((absent, _)) = self.since
+            && self.requested.is_some_and(|(_, epoch, _)| epoch != membership.epoch())
+            && membership.waits(cx.rules, &cx.me)
+            && cx.me.seat.and_then(|seat| membership.roster().holder(seat)) == Some(absent)
+            && peers.electorate().has_quorum()
+        {
+            self.request_replacement(cx, membership, peers, absent);
+        }
+    }
+
     fn request_replacement(
         &mut self,
         cx: &mut Context,
