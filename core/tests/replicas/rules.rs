@@ -200,6 +200,28 @@ fn a_replacement_that_lost_to_a_compaction_is_requested_again_at_once() {
 }
 
 #[test]
+fn a_spare_that_lost_to_another_gives_that_its_full_time() {
+    let mut world = World::default();
+    world.settings.auto_replace = Some(Duration::from_secs(3));
+    let mut world = world.begin();
+    let (lost, rival) = (world.holder(1, 3), paxoskv_core::StoreId([9; 16]));
+    world.kill(3);
+    world.forget(3);
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Request { .. }));
+    world.start(3);
+    world.link_all(&[1, 2, 3]);
+    world.pass(5);
+    let next = NextRoster::exchanged(&world.status(1), lost, rival);
+    world.propose_roster(1, &next);
+    world.pass(1);
+    world.arrives = None;
+    turn(&mut world, 1);
+    assert_eq!(world.holder(1, 3), rival);
+    world.pass(5);
+    assert_ne!(world.holder(1, 3), rival);
+}
+
+#[test]
 fn a_dead_holder_loses_its_key_between_frequent_compactions() {
     holds(|mut world| {
         world.settings.session_grace = Duration::from_secs(3);

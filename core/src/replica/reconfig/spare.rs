@@ -71,7 +71,8 @@ impl Spare {
     /// Repeats a request that has lost to another roster. At the next tick it could meet the next compaction, and so on
     /// for ever, because those start at ticks too.
     pub(crate) fn retry_if_lost(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
-        if let Some((absent, _)) = self.since
+        if let Some(((absent, since), after)) = self.since.zip(cx.settings.auto_replace)
+            && cx.now >= since.saturating_add(after)
             && self.requested.is_some_and(|(_, epoch, _)| epoch != membership.epoch())
             && membership.waits(cx.rules, &cx.me)
             && cx.me.seat.and_then(|seat| membership.roster().holder(seat)) == Some(absent)
