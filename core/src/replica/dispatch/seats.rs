@@ -47,7 +47,9 @@ impl Replica {
             (group!(transfer), Some(link)) => self.handle_transfer(from, link, message),
             (group!(queue), Some(link)) => self.handle_announcement(from.seat, link, message),
             (group!(retired), _) => {}
-            // A seat never sends these to itself.
+            // Only a faulty promise makes this seat propose a revision that its own acceptor has to fetch.
+            (Message::Fetch { .. }, None) => {}
+            // A seat never sends the others to itself.
             (group!(liveness) | group!(transfer) | group!(queue), None) => misrouted(),
             (group!(handshake) | group!(peer), _) => misrouted(),
         }
