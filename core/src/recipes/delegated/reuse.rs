@@ -33,10 +33,8 @@ impl Named<'_> {
         }
         // A seat catches up with a quorum before it lists any range.
         let key = Key::new(self.claim)?;
-        match call.range(Bucket::system(self.bucket()), (key.clone(), key), Consistency::Quorum).await {
-            Ok(_) | Err(Error::Unsupported { .. }) => self.is_in_use(call).await,
-            Err(error) => Err(error),
-        }
+        call.range(Bucket::system(self.bucket()), (key.clone(), key), Consistency::Quorum).await?;
+        self.is_in_use(call).await
     }
 
     async fn holds_another(&self, call: &Call, keys: Vec<KeyId>) -> Result<bool, Error> {
