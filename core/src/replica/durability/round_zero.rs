@@ -1,8 +1,10 @@
 //! When this seat may use round 0 for the keys whose home it is (`docs/internals/protocol.md#the-fast-path`).
 //!
-//! In its store's first opening it may do so at once. So may a seat that needs no other for a quorum, which includes
-//! one that knows no cluster yet: it has proposed nothing in round 0. Otherwise it waits until a quorum, itself
-//! included, has fenced off its earlier openings, and until it has caught up with each seat of that quorum.
+//! In its store's first opening it may do so at once. In a later one it waits until a quorum, itself included, has
+//! fenced off its earlier openings, and until it has caught up with each seat of that quorum.
+//!
+//! A store that knows neither its cluster nor a size counts as a quorum of one. That is safe, because none of its
+//! earlier openings has used round 0.
 
 use std::hash::{Hash, Hasher};
 
