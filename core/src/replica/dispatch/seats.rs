@@ -48,7 +48,7 @@ impl Replica {
             (group!(queue), Some(link)) => self.handle_announcement(from.seat, link, message),
             (group!(retired), _) => {}
             // Only a faulty promise makes this seat propose a revision that its own acceptor has to fetch.
-            (Message::Fetch { .. }, None) => {}
+            (_, None) if matches!(*message, Message::Fetch { .. }) => {}
             // A seat never sends the others to itself.
             (group!(liveness) | group!(transfer) | group!(queue), None) => misrouted(),
             (group!(handshake) | group!(peer), _) => misrouted(),
