@@ -60,7 +60,8 @@ impl RoundZero {
         }
     }
 
-    /// Returns true exactly once: when round 0 becomes allowed.
+    /// Returns true exactly once, when round 0 becomes allowed: in the first opening, or when this seat has caught up
+    /// with a quorum that has fenced it.
     pub(crate) fn check(&mut self, cx: &Context, electorate: &Electorate, catch_up: &CatchUp) -> bool {
         if self.is_allowed || cx.me.seat.is_none() {
             return false;

@@ -30,6 +30,7 @@ struct Snapshot {
 }
 
 impl Snapshot {
+    /// Lists the undecided votes, and the last change up to which the receiver has to catch up.
     fn take(cx: &mut Context, membership: &Membership, registers: &mut Registers) -> Self {
         let undecided = if cx.rules.take_over_undecided() {
             registers.undecided.list(registers.records(), &registers.attempts)

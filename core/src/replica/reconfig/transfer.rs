@@ -123,6 +123,7 @@ impl StateTransfer {
         head: Head,
     ) -> bool {
         debug_assert_eq!(self.epoch, membership.epoch());
+        // A store that names this epoch has learned its roster, so it has left the previous one.
         let is_current = head.epoch == self.epoch;
         if head.votes && is_current && membership.roster().holder(claim.seat) == Some(claim.store) {
             self.voters.insert(claim.seat);

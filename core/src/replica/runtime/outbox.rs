@@ -186,6 +186,7 @@ impl Outbox {
             Message::Accept { register, .. } if Bootstrap::decides(&register.id) => {
                 self.rules.one_bootstrap_per_founder()
             }
+            // Among them Promise and Accepted: see the table in `wire::table`.
             _ => message.departure() == Departure::WhenDurable && self.rules.persist_before_answer(),
         }
     }

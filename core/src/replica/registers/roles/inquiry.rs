@@ -156,6 +156,7 @@ impl Inquirer<'_> {
             (inquiry.repeat_at, inquiry.repeats) = (repeat_at, inquiry.repeats.saturating_add(1));
         }
         let query = inquiry.poll.id();
+        // Reading a later generation moves each acceptor there, so it can no longer learn the swap.
         let register = Register { id: self.id.clone(), generation };
         let read = Message::Read { query, epoch: self.electorate.epoch(), register, asked };
         inquiry.poll.ask_all(cx, self.electorate, read);

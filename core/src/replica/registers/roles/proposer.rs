@@ -178,6 +178,7 @@ impl ProposerHandler<'_> {
             || matches!(step, Step::Ballot(_)) && record.held().promised().is_some()
     }
 
+    /// Round 0 needs the home seat, a register without a promise or a vote, and the consent of `RoundZero::check`.
     fn next_step(&self, record: &KeyRecord, attempt: &Attempt) -> Step {
         let generation = attempt.generation;
         if let Some(entry) = record.held().learned(generation) {

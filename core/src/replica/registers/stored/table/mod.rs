@@ -390,6 +390,7 @@ impl Table {
                 && record.held.is_vacant_at(floor)
                 && (is_page(&record.id) || record.is_roster() || record.id.can_be_obsolete());
             has_discarded |= is_discarded;
+            // A learned end lives on as a bit of its page, which is in the same batch (see `record_end`).
             if is_discarded || record.is_end_learned() {
                 writes.removes.push(encode(&record.id));
                 self.records.close(slot);
