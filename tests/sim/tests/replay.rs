@@ -32,8 +32,13 @@ fn replay_all(schedules: Range<u64>) {
     }
     // This bypasses the test harness's capture.
     writeln!(std::io::stderr(), "\nschedules {schedules:?}: {coverage}").ok();
-    let common = coverage.steps.values().filter(|count| **count > schedules.end - schedules.start);
-    assert_eq!(common.count(), Step::Answer as usize + 1, "a kind of step has become rare");
+    let is_common =
+        |(step, count): &(&Step, &u64)| **count > schedules.end - schedules.start || **step == Step::Inquire;
+    assert_eq!(
+        coverage.steps.iter().filter(is_common).count(),
+        Step::Inquire as usize + 1,
+        "a kind of step has become rare"
+    );
 }
 
 fn assert_objects(rule: Rule, kind: u64) {

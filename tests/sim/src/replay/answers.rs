@@ -10,17 +10,29 @@ use paxoskv_core::{self as real, CallId, Generation, KeyId, KeyVersion, Lease, R
 use super::batches::{Reply, flags};
 use super::index::QueryName;
 use super::{Checked, Omission, RULES, Replay, Step, Stop, require, small};
+use crate::sim::trace::{Event, write_of};
 use crate::spec::read::{ReadReply, is_recent, was_vacant};
 use crate::spec::store::Entry;
 
 #[derive(Default)]
 pub(super) struct Calls<'a> {
-    /// Each with the time at which it began.
-    open: BTreeMap<CallId, (&'a Op, usize)>,
+    open: BTreeMap<CallId, Open<'a>>,
+    /// The swaps that have been proposed.
+    pub(super) sent: BTreeMap<RequestId, super::inquiries::Sent>,
     expected: BTreeMap<RequestId, KeyVersion>,
     /// The writes whose clients were told that they lost.
     lost: BTreeSet<RequestId>,
     queries: BTreeMap<QueryName, Answered<'a>>,
+}
+
+struct Open<'a> {
+    host: usize,
+    op: &'a Op,
+    began: usize,
+    /// When an observer last sent it to a seat.
+    requested: Option<usize>,
+    /// Whether its node has had another call with the same write, whose requests look alike.
+    has_twin: bool,
 }
 
 /// A query, and each store's replies with their flagged leases.
@@ -31,7 +43,7 @@ struct Answered<'a> {
 }
 
 impl<'a> Calls<'a> {
-    pub(super) fn record(&mut self, key: &KeyId, now: usize, call: CallId, op: &'a Op) {
+    pub(super) fn record(&mut self, key: &KeyId, began: usize, (host, call): (usize, CallId), op: &'a Op) {
         match op {
             Op::Swap { id, expected, request, .. } | Op::Update { id, expected, request, .. }
                 if id == key =>
@@ -41,7 +53,15 @@ impl<'a> Calls<'a> {
             Op::Put { id, .. } | Op::Get { id } | Op::Set { id, .. } if id == key => {}
             _ => return,
         }
-        self.open.insert(call, (op, now));
+        let twins =
+            self.open.values_mut().filter(|open| (open.host, write_of(open.op)) == (host, write_of(op)));
+        let has_twin = twins.map(|twin| twin.has_twin = true).count() > 0;
+        self.open.insert(call, Open { host, op, began, requested: None, has_twin });
+    }
+
+    pub(super) fn record_request(&mut self, now: usize, host: usize, write: RequestId) {
+        let is_sender = |open: &&mut Open<'_>| (open.host, write_of(open.op)) == (host, Some(write));
+        self.open.values_mut().filter(is_sender).for_each(|open| open.requested = Some(now));
     }
 
     pub(super) fn record_reply(&mut self, store: usize, reply: &Reply<'a>, read: ReadReply) {
@@ -61,14 +81,21 @@ impl<'a> Calls<'a> {
 
 impl Replay<'_> {
     pub(super) fn check_answer(&mut self, call: CallId, outcome: &Outcome) -> Checked {
-        let Some((op, began)) = self.calls.open.remove(&call) else { return Ok(()) };
-        let own = match op {
-            Op::Put { entry, .. } => Some(entry.request),
-            Op::Swap { request, value: Some(_), .. } | Op::Update { request, .. } => Some(*request),
-            _ => None,
+        let Some(Open { op, began, requested, has_twin, .. }) = self.calls.open.remove(&call) else {
+            return Ok(());
         };
-        let has_lost = matches!(outcome, Outcome::Value { won: false, .. } | Outcome::Absent { .. });
-        own.filter(|_| has_lost).map_or(Ok(()), |request| self.record_loss(request))?;
+        let own = write_of(op);
+        if let Outcome::Value { won: false, generation, .. } | Outcome::Absent { generation } = *outcome
+            && let Some(write) = own
+        {
+            self.record_loss(write)?;
+            self.check_inquiry(write, small(generation.0)?)?;
+        }
+        if let (Outcome::Value { .. } | Outcome::Absent { .. }, Some(requested)) =
+            (outcome, requested.filter(|_| !has_twin))
+        {
+            self.check_response(requested, outcome)?;
+        }
         // The loser of an update or a set can get an outdated entry.
         let is_linearizable = matches!(op, Op::Put { .. } | Op::Get { .. } | Op::Swap { .. });
         match *outcome {
@@ -84,6 +111,14 @@ impl Replay<'_> {
                 Ok(())
             }
         }
+    }
+
+    /// An observer that has sent a retry ignores the responses to its earlier tries.
+    fn check_response(&self, requested: usize, outcome: &Outcome) -> Checked {
+        let mut since = self.trace.events[requested..self.now].iter();
+        require(since.any(|(_, event)| matches!(event, Event::Responded(sent) if sent == outcome)), || {
+            format!("a client gets {outcome:?}, which no seat has sent since its latest try")
+        })
     }
 
     fn record_loss(&mut self, request: RequestId) -> Checked {

@@ -159,7 +159,10 @@ impl<'a> Replay<'a> {
             &[Store { flags: flags_of(source.store, source.time), ..source.state }],
             floor,
         );
+        let has_receipt =
+            |write| self.index.receipts.has_caught_up(write, (store, self.now), (source.store, source.time));
         (merged.open(), merged.vote, merged.flags.has(LEASE)) == (own.open(), own.vote, own.flags.has(LEASE))
+            && self.registers.writes().all(has_receipt)
     }
 
     /// The highest floor up to an epoch. Each rise needs a quorum that was frozen in the epoch before.

@@ -6,6 +6,7 @@ use paxoskv_core::paxos::QueryId;
 use paxoskv_core::wire::Message;
 use paxoskv_core::{Entry, KeyId, Lease, Opening, Round};
 
+use super::receipts::Receipts;
 use crate::sim::trace::{Event, Trace};
 
 /// A query is named by its store, its ID and its phase. Both phases of a ballot have one ID.
@@ -29,6 +30,9 @@ pub(super) struct Query<'a> {
 pub(super) struct Index<'a> {
     pub(super) keys: BTreeSet<&'a KeyId>,
     pub(super) queries: BTreeMap<QueryName, Query<'a>>,
+    /// The time, store and opening of each reply to a read, by the store that asked.
+    pub(super) read_replies: BTreeMap<(usize, QueryId), Vec<(usize, usize, Opening)>>,
+    pub(super) receipts: Receipts<'a>,
     /// All rounds, in rising order from 0.
     rounds: Vec<Round>,
     /// When each store first had the end of each lease, accepted or learned.
@@ -48,13 +52,23 @@ impl<'a> Index<'a> {
                 Event::Sent { store, message, .. } => index.add_query(now, *store, message),
                 Event::Written(write) => {
                     index.keys.extend(write.rows.keys());
+                    write.pages.iter().for_each(|page| index.receipts.add((write.store, now), page));
+                    for (asker, reply) in &write.replies {
+                        if let Message::ReadReply { query, .. } = reply {
+                            let replies = index.read_replies.entry((*asker, *query)).or_default();
+                            replies.push((now, write.store, write.standing.opening));
+                        }
+                    }
                     for row in write.rows.values().flatten() {
                         index.rounds.extend(row.promised.map(|ballot| ballot.round));
                         index.rounds.extend(row.state.vote().map(|(ballot, _)| ballot.round));
                         row.state.entry().into_iter().for_each(|entry| index.add_leases(entry));
                     }
                 }
-                Event::Called { .. } | Event::Answered { .. } => {}
+                Event::Requested { .. }
+                | Event::Responded(_)
+                | Event::Called { .. }
+                | Event::Answered { .. } => {}
             }
         }
         index.rounds.sort_unstable();

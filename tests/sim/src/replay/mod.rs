@@ -13,7 +13,9 @@
 //! | A row | The steps that lead to it. It must then equal the specification's store | `batches` |
 //! | A new opening | Crash, which undoes what was learned but not written | `epochs` |
 //! | A freeze, a first vote in an epoch | Freeze, TakeOver. A sealed store sends no reply | `epochs` |
-//! | A value, a vacancy or a win | The conclusion of a read or of a ballot | `answers` |
+//! | A value, a vacancy or a win | The conclusion of a read or of a ballot, for the latest try | `answers` |
+//! | The loss of a swap without a rival | Inquire: all stores reply, and none has restarted | `inquiries` |
+//! | A receipt, a horizon | TakeOver transfers them | `receipts` |
 //!
 //! # What is left out
 //!
@@ -27,14 +29,16 @@
 //! * End registers have no steps. A lease has ended once a quorum of any roster has accepted its end. A reply has to
 //!   flag the ends that its store has accepted, but may flag more.
 //! * The home seat is the first to use round 0 in an epoch. A generation may skip to the floor of any roster.
-//! * Of receipts, horizons and inquiries, only the result is checked: a put, a swap or an update that is told that it
-//!   lost is never learned. Sets and conditional erases have no such check.
+//! * The receipts and horizons in replies are not compared, and neither is a put's inquiry. Instead, a put, a swap or an
+//!   update that is told that it lost is never learned. Sets and conditional erases have no such check.
 //! * A seat need not have drained or caught up before it freezes.
 
 mod answers;
 mod batches;
 mod epochs;
 mod index;
+mod inquiries;
+mod receipts;
 mod registers;
 
 use std::collections::BTreeMap;
@@ -49,7 +53,7 @@ use epochs::Replayed;
 use index::Index;
 use registers::Registers;
 
-/// Receipts are left out, so writers need no place in the specification's small sets.
+/// Receipts are replayed one at a time, so writers need no place in the specification's small sets.
 const RULES: Rules = Rules { without: Some(spec::Rule::KeepReceipts) };
 
 /// A step of the specification.
@@ -73,6 +77,8 @@ pub enum Step {
     TakeOver,
     /// A client gets a value, a vacancy or a win.
     Answer,
+    /// An inquiry shows that a proposed swap has lost.
+    Inquire,
 }
 
 /// What the replay leaves out.
@@ -162,10 +168,15 @@ impl<'a> Replay<'a> {
         match event {
             Event::Sent { store, message, .. } => self.check_sent(*store, message),
             Event::Written(write) => self.replay_write(write),
-            Event::Called { call, op } => {
-                self.calls.record(self.id, self.now, *call, op);
+            Event::Called { host, call, op } => {
+                self.calls.record(self.id, self.now, (*host, *call), op);
                 Ok(())
             }
+            Event::Requested { host, write } => {
+                self.calls.record_request(self.now, *host, *write);
+                Ok(())
+            }
+            Event::Responded(_) => Ok(()),
             Event::Answered { call, outcome } => self.check_answer(*call, outcome),
         }
     }

@@ -48,6 +48,14 @@ impl Registers {
         self.writers.get(&request).copied()
     }
 
+    pub(super) fn writes(&self) -> impl Iterator<Item = RequestId> {
+        self.writers.keys().copied()
+    }
+
+    pub(super) fn chosen_in(&self, version: Version) -> Option<Entry> {
+        Some(self.chosen.get(&version)?.0)
+    }
+
     /// The entry that a write has put into a generation, and since when it is chosen.
     pub(super) fn choice_of(&self, generation: u8, request: RequestId) -> Option<(Entry, usize)> {
         let writer = self.writer(request)?;
@@ -214,6 +222,7 @@ impl<'a> Replay<'a> {
         }
         let proposal = Proposal { entry, real: real.clone(), votes: BTreeMap::new() };
         self.registers.proposals.insert((entry.version, ballot), proposal);
+        self.record_proposal(real.writer(), entry, ballot.epoch)?;
         self.coverage.count(Step::Propose);
         Ok((ballot, entry))
     }

@@ -8,8 +8,8 @@ use paxoskv_core::replica::{Contents, stored_acceptor, stored_epoch, stored_key}
 use paxoskv_core::storage::{Batch, Loaded, Record};
 use paxoskv_core::wire::EndedLeases;
 use paxoskv_core::{
-    Bootstrap, ClusterId, Entry, Epoch, Generation, KeyId, Lease, NextRoster, Opening, RequestId, Rules,
-    StoreId, SwapId, Value,
+    Bootstrap, ClusterId, Entry, Epoch, Generation, KeyId, KeyVersion, Lease, NextRoster, Opening, RequestId,
+    Rules, StoreId, SwapId, Value,
 };
 
 /// The key of the record that names the last epoch in which a store was frozen.
@@ -157,21 +157,12 @@ impl Disk {
         ended_page(id, self.rows.get(id)?).filter(|old| old.receipt() > Some(new))
     }
 
-    /// Whether the horizon of a receipt's key has reached its version. A receipt is `[writer, key, version]`.
+    /// Whether the horizon of a receipt's key has reached its version.
     fn covers(&self, receipt: &Value) -> Result<bool, Malformed> {
-        let version =
-            |reader: &mut Reader<'_>| reader.array_of(2).and_then(|()| Ok((reader.uint()?, reader.uint()?)));
-        let mut reader = Reader::new(receipt.cbor());
-        reader.array_of(3)?;
-        reader.bytes()?;
-        let start = reader.position();
-        reader.array_of(2)?;
-        reader.text()?;
-        reader.bytes()?;
-        let key = &receipt.cbor()[start..reader.position()];
+        let (key, version) = read_receipt(receipt)?;
         let mut rows = self.rows.iter().filter(|(id, _)| id.key() == key);
         let Some(horizon) = rows.find_map(|(id, row)| ended_page(id, row)) else { return Ok(false) };
-        Ok(version(&mut Reader::new(horizon.places.cbor()))? >= version(&mut reader)?)
+        Ok(read_version(&mut Reader::new(horizon.places.cbor()))? >= version)
     }
 
     fn store_row(&mut self, id: &KeyId, acceptor: &Acceptor) {
@@ -201,4 +192,22 @@ pub(super) fn is_session(id: &KeyId) -> bool {
 pub(super) fn ended_page(id: &KeyId, row: &Acceptor) -> Option<EndedLeases> {
     let entry = row.state.entry().filter(|_| id.bucket() == "$ended")?;
     Some(EndedLeases { page: id.clone(), places: entry.value.clone() })
+}
+
+/// The encoded key and the version of a receipt, which is `[writer, key, version]`. That key also names the row of the
+/// horizon.
+pub(crate) fn read_receipt(receipt: &Value) -> Result<(&[u8], KeyVersion), Malformed> {
+    let mut reader = Reader::new(receipt.cbor());
+    reader.array_of(3)?;
+    reader.bytes()?;
+    let start = reader.position();
+    reader.array_of(2)?;
+    reader.text()?;
+    reader.bytes()?;
+    Ok((&receipt.cbor()[start..reader.position()], read_version(&mut reader)?))
+}
+
+pub(crate) fn read_version(reader: &mut Reader<'_>) -> Result<KeyVersion, Malformed> {
+    reader.array_of(2)?;
+    Ok(KeyVersion { generation: Generation(reader.uint()?), revision: reader.uint()? })
 }

@@ -6,7 +6,7 @@ use paxoskv_core::paxos::Acceptor;
 use paxoskv_core::replica::{stored_acceptor, stored_key};
 use paxoskv_core::storage::Batch;
 use paxoskv_core::wire::{EndedLeases, Message, Op, Outcome, read_frame};
-use paxoskv_core::{CallId, Epoch, KeyId, Lease, Opening};
+use paxoskv_core::{CallId, Epoch, KeyId, Lease, Opening, RequestId};
 
 use super::disk::{Disk, ended_page};
 use super::oracle::{Roster, Route};
@@ -37,7 +37,15 @@ pub(crate) enum Event {
         message: Message,
     },
     Written(Write),
+    /// An observer has sent a write to a seat.
+    Requested {
+        host: usize,
+        write: RequestId,
+    },
+    /// A seat has sent a value or a vacancy to an observer.
+    Responded(Outcome),
     Called {
+        host: usize,
         call: CallId,
         op: Op,
     },
@@ -77,6 +85,15 @@ pub(crate) struct Standing {
 
 fn is_user_key(id: &KeyId) -> bool {
     !id.bucket().starts_with('$')
+}
+
+/// The ID of an operation that is told if it has lost.
+pub(crate) fn write_of(op: &Op) -> Option<RequestId> {
+    match op {
+        Op::Put { entry, .. } => Some(entry.request),
+        Op::Swap { request, value: Some(_), .. } | Op::Update { request, .. } => Some(*request),
+        _ => None,
+    }
 }
 
 impl Write {
@@ -121,6 +138,16 @@ impl Trace {
         self.push(time, Event::Written(write));
     }
 
+    pub(crate) fn record_requests(&mut self, time: u64, host: usize, messages: &[Message]) {
+        for message in messages {
+            if let Message::Request { op, .. } = message
+                && let Some(write) = write_of(op)
+            {
+                self.push(time, Event::Requested { host, write });
+            }
+        }
+    }
+
     pub(crate) fn record_sent(&mut self, time: u64, route: Route, message: &Message) {
         match message {
             Message::Part { length, at, bytes, .. } => {
@@ -141,6 +168,11 @@ impl Trace {
                 if let Some((_, Event::Written(write))) = last.map(|position| &mut self.events[*position]) {
                     write.replies.extend(route.to.map(|to| (to, message.clone())));
                 }
+            }
+            Message::Response {
+                outcome: outcome @ (Outcome::Value { .. } | Outcome::Absent { .. }), ..
+            } => {
+                self.push(time, Event::Responded(outcome.clone()));
             }
             _ if matches!(message, Message::Fenced { .. })
                 || message.register().is_some_and(|register| is_user_key(&register.id)) =>

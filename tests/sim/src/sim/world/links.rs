@@ -81,8 +81,8 @@ impl World {
             for message in &messages {
                 self.recording.iter_mut().for_each(|trace| trace.record_sent(self.now, route, message));
                 self.record_path(disk, message);
-                self.check_floor(disk, message)?;
-                let checked = self.oracle.record_sent(&self.disks, route, message);
+                let checked =
+                    self.check_floor(disk, message).and(self.oracle.record_sent(&self.disks, route, message));
                 // The replay has to see what follows, in order to object by itself.
                 if self.recording.is_none() {
                     checked?;
@@ -90,6 +90,8 @@ impl World {
                 self.is_aimed_at |=
                     self.plan.swarm.aimed_crash.is_some_and(|aim| aim.0 == Class::of(message));
             }
+        } else if let Some(trace) = &mut self.recording {
+            trace.record_requests(self.now, from, &messages);
         }
         self.record_activity(from, &messages);
         if self.has_hedged {

@@ -400,7 +400,7 @@ impl World {
             self.print(host, &input);
         }
         if let (Some(recording), Input::Call { call, op, .. }) = (&mut self.recording, &input) {
-            recording.push(self.now, trace::Event::Called { call: *call, op: op.clone() });
+            recording.push(self.now, trace::Event::Called { host, call: *call, op: op.clone() });
         }
         self.sender = match &input {
             Input::Frame { link, .. } => self.other_end(host, *link),
