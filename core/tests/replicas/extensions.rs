@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use paxoskv_core::wire::{Message, Op, write_frame};
-use paxoskv_core::{KeyId, NextRoster, Rule, Rules, Settings};
+use paxoskv_core::{KeyId, NextRoster, Settings};
 
 use crate::rules::{needs, sent_by};
 use paxoskv_support::stepped::{World, key, put};

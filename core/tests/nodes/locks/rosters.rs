@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use paxoskv_core::Cluster;
 use paxoskv_core::memory::MemoryStorage;
-use paxoskv_core::{Cluster, Rule, Rules};
 
 use paxoskv_support::virtual_time::World;
 

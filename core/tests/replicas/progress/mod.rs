@@ -156,7 +156,6 @@ fn a_dead_holder_loses_its_lock_if_only_one_seat_has_a_quorum() {
 
 #[test]
 fn a_dead_holder_loses_its_lock_although_the_seats_keep_pausing() {
-    use paxoskv_support::stepped::World;
     crate::rules::holds(|world| {
         let mut world = world.begin();
         world.open_session(3);
@@ -196,7 +195,6 @@ fn an_observer_leaves_seats_whose_only_quorum_has_a_hung_disk() {
 
 #[test]
 fn a_new_seat_executes_the_call_that_no_other_seat_has_answered() {
-    use paxoskv_support::stepped::World;
     crate::rules::holds(|mut world| {
         [1, 2].into_iter().for_each(|seat| world.start(seat));
         world.link_all(&[1, 2]);
