@@ -9,6 +9,9 @@ use paxoskv_core::{Entry, KeyId, Lease, Opening, Round};
 use super::receipts::Receipts;
 use crate::sim::trace::{Event, Trace};
 
+/// A store in one opening.
+pub(super) type Witness = (usize, Opening);
+
 /// A query is named by its store, its ID and its phase. Both phases of a ballot have one ID.
 pub(super) type QueryName = (usize, QueryId, Phase);
 
@@ -30,8 +33,8 @@ pub(super) struct Query<'a> {
 pub(super) struct Index<'a> {
     pub(super) keys: BTreeSet<&'a KeyId>,
     pub(super) queries: BTreeMap<QueryName, Query<'a>>,
-    /// The time, store and opening of each reply to a read, by the store that asked.
-    pub(super) read_replies: BTreeMap<(usize, QueryId), Vec<(usize, usize, Opening)>>,
+    /// The replies to each read, with their times.
+    pub(super) read_replies: BTreeMap<QueryName, Vec<(usize, Witness)>>,
     pub(super) receipts: Receipts<'a>,
     /// All rounds, in rising order from 0.
     rounds: Vec<Round>,
@@ -55,8 +58,9 @@ impl<'a> Index<'a> {
                     write.pages.iter().for_each(|page| index.receipts.add((write.store, now), page));
                     for (asker, reply) in &write.replies {
                         if let Message::ReadReply { query, .. } = reply {
-                            let replies = index.read_replies.entry((*asker, *query)).or_default();
-                            replies.push((now, write.store, write.standing.opening));
+                            let replies =
+                                index.read_replies.entry((*asker, *query, Phase::Read)).or_default();
+                            replies.push((now, (write.store, write.standing.opening)));
                         }
                     }
                     for row in write.rows.values().flatten() {

@@ -1,9 +1,9 @@
 //! The loss of a swap that was proposed, and that no other entry has beaten. Only an inquiry can show it.
 
 use paxoskv_core::wire::Message;
-use paxoskv_core::{Lease, NodeId, Opening, RequestId};
+use paxoskv_core::{Lease, NodeId, RequestId};
 
-use super::index::{Phase, Query};
+use super::index::{Query, Witness};
 use super::{Checked, Replay, Step, require};
 use crate::spec::store::Entry;
 
@@ -11,7 +11,7 @@ use crate::spec::store::Entry;
 pub(super) struct Sent {
     entry: Entry,
     /// The opening of each store of the roster at that time.
-    witnesses: Vec<(usize, Opening)>,
+    witnesses: Vec<Witness>,
 }
 
 /// How a query names a swap's receipt (`docs/internals/formats.md`).
@@ -43,12 +43,15 @@ impl Replay<'_> {
             matches!(query.message, Message::Read { register, asked, .. }
                 if register.generation.0 > entry.version.generation.into() && asked.contains(&receipt))
         };
-        let mut inquiries = self.index.read_replies.iter().filter(|((asker, id), _)| {
-            self.index.queries.get(&(*asker, *id, Phase::Read)).is_some_and(is_inquiry)
-        });
+        let mut inquiries = self
+            .index
+            .read_replies
+            .iter()
+            .filter(|(name, _)| self.index.queries.get(name).is_some_and(is_inquiry));
         let is_complete = inquiries.any(|(_, replies)| {
-            let timely = || replies.iter().filter(|(time, ..)| *time < self.now);
-            witnesses.iter().all(|witness| timely().any(|(_, store, opening)| (*store, *opening) == *witness))
+            witnesses
+                .iter()
+                .all(|witness| replies.iter().any(|(time, from)| *time < self.now && from == witness))
         });
         self.coverage.count(Step::Inquire);
         require(is_complete, || {

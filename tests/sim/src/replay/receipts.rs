@@ -16,9 +16,12 @@ const COMPACTED_KEYS: &[u8] = &[0xf6];
 #[derive(Default)]
 pub(super) struct Receipts<'a> {
     swaps: BTreeMap<SwapId, Receipt<'a>>,
-    /// Each write of a horizon with its time, by the encoded key and the store.
-    horizons: BTreeMap<(&'a [u8], usize), Vec<(usize, KeyVersion)>>,
+    /// By the encoded key and the store.
+    horizons: BTreeMap<(&'a [u8], usize), Horizons>,
 }
+
+/// Each write of a horizon, with its time.
+type Horizons = Vec<(usize, KeyVersion)>;
 
 struct Receipt<'a> {
     key: &'a [u8],
