@@ -12,7 +12,7 @@ use crate::tools::{BROWSERS, IP, NFT, NODE, NPM, OPENSSL, PROTOC, REDIS, needs, 
 /// That it could not be measured.
 pub fn bench(args: &[String]) -> Result<(), String> {
     if args.first().is_some_and(|what| what == "browser") {
-        return browser();
+        return browser(&args[1..]);
     }
     if args.first().is_some_and(|what| what == "instances") {
         return instances();
@@ -44,8 +44,8 @@ fn instances() -> Result<(), String> {
 }
 
 /// What tabs of real browsers do in a second.
-fn browser() -> Result<(), String> {
+fn browser(args: &[String]) -> Result<(), String> {
     setup::tools(BROWSERS)?;
     package::build()?;
-    cargo(&["run", "--locked", "-q", "-p", "paxoskv-browsers"])
+    run(cargo_command().args(["run", "--locked", "-q", "-p", "paxoskv-browsers", "--"]).args(args))
 }

@@ -130,6 +130,21 @@ impl Driver {
         self.process.signal(Signal::SIGCONT);
     }
 
+    /// The CPU time of the driver's process group, including children that have exited. Needs Linux.
+    pub(super) fn cpu_time(&self) -> Option<Duration> {
+        let group = self.process.0.id().to_string();
+        let ticks = |process: std::fs::DirEntry| -> Option<u64> {
+            let stat = std::fs::read_to_string(process.path().join("stat")).ok()?;
+            // After the name, the group is the third field, and the four times start at the twelfth.
+            let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
+            let times = fields.get(11..15).filter(|_| fields[2] == group)?;
+            times.iter().map(|time| time.parse::<u64>().ok()).sum()
+        };
+        let ticks: u64 = std::fs::read_dir("/proc").ok()?.flatten().filter_map(ticks).sum();
+        // A tick is 10 ms.
+        Some(Duration::from_millis(10 * ticks))
+    }
+
     pub(super) fn url(&self) -> String {
         format!("http://127.0.0.1:{}", self.port)
     }

@@ -317,6 +317,12 @@ impl Browser {
         self.instance().driver.stop_for(time);
     }
 
+    /// The CPU time that all processes of the browser and its driver have used, or `None` without `/proc`.
+    #[track_caller]
+    pub fn cpu_time(&self) -> Option<Duration> {
+        self.instance().driver.cpu_time()
+    }
+
     /// Kills the browser, with all its tabs, of which nobody may have a handle any more.
     pub fn kill(self) {
         self.0.instance.take().expect("the browser runs").kill();

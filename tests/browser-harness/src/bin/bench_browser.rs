@@ -1,12 +1,16 @@
 //! How fast tabs are: their first puts, puts of three of them, locks, and how soon others know that a tab has crashed:
-//! `cargo xtask bench browser`.
+//! `cargo xtask bench browser`. It also measures what idle tabs cost; `cargo xtask bench browser idle` does only that.
 //!
 //! The figures are for comparing on one machine. No figure is asserted.
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a benchmark that cannot go on says why, and stops
 
 #[cfg(unix)]
 fn main() {
-    measure::all();
+    match std::env::args().nth(1).as_deref() {
+        None => measure::all(),
+        Some("idle") => measure::idle(),
+        Some(other) => panic!("unknown benchmark {other:?}; expected `idle` or no argument"),
+    }
 }
 
 #[cfg(not(unix))]
@@ -16,7 +20,7 @@ fn main() {
 
 #[cfg(unix)]
 mod measure {
-    use std::time::{SystemTime, UNIX_EPOCH};
+    use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
     use paxoskv_browsers::{Browser, Kind, Site, Tab};
     use serde_json::{Value as Json, json};
@@ -56,6 +60,59 @@ mod measure {
         const result = { write: await measure(write), echo: given === 0 ? await measure(echo) : null };
         database.close();
         return result;";
+
+    /// How long tabs are idle before they are measured, so that the browser's start-up work is over.
+    const SETTLING: Duration = Duration::from_secs(30);
+
+    /// The duration of each of the three samples of idle CPU time.
+    const SAMPLE: Duration = Duration::from_secs(10);
+
+    /// Starts to count a tab's messages to other tabs. `rate()` returns them per second.
+    const COUNT_MESSAGES: &str = "
+        const post = BroadcastChannel.prototype.postMessage, start = performance.now();
+        let count = 0;
+        BroadcastChannel.prototype.postMessage = function (message) {
+            count++;
+            post.call(this, message);
+        };
+        window.rate = () => count / (performance.now() - start) * 1000;";
+
+    /// What ten tabs cost that have joined a cluster and make no calls.
+    pub(super) fn idle() {
+        println!("Chromium: ten idle tabs");
+        for (name, module) in [("paxoskv", "/pkg/paxoskv.js"), ("paxoskv/lite", "/pkg/lite.js")] {
+            // A reused browser may still be cleaning up after its earlier tabs.
+            let (browser, site) = (Browser::with(Kind::Chromium, &[]), Site::new());
+            let tabs = browser.tabs::<10>(&site);
+            for tab in &tabs {
+                tab.run_with("window.cluster = await (await import(given)).join('idle')", json!(module));
+            }
+            for tab in &tabs {
+                tab.run("await cluster.put(crypto.randomUUID(), 1)");
+            }
+            std::thread::sleep(SETTLING);
+            for tab in &tabs {
+                tab.run(COUNT_MESSAGES);
+            }
+            // The driver has shown each tab in turn, which the browser takes a moment to finish.
+            std::thread::sleep(SAMPLE / 2);
+            let samples: Option<Vec<f64>> = (0..3).map(|_| cpu_percent(&browser)).collect();
+            let cpu = samples.map_or("unknown".to_owned(), |mut all| {
+                all.sort_by(f64::total_cmp);
+                format!("{:.1} ({:.1}–{:.1}) % of a core", all[1], all[0], all[2])
+            });
+            let messages: f64 = tabs.iter().map(|tab| tab.run("return rate()").as_f64().unwrap()).sum();
+            println!("  {name}: {messages:.0} messages/s, CPU {cpu}");
+        }
+    }
+
+    /// The share of one core that a browser uses during one sample.
+    fn cpu_percent(browser: &Browser) -> Option<f64> {
+        let (before, start) = (browser.cpu_time(), Instant::now());
+        std::thread::sleep(SAMPLE);
+        let used = browser.cpu_time()?.saturating_sub(before?);
+        Some(100.0 * used.as_secs_f64() / start.elapsed().as_secs_f64())
+    }
 
     fn floors(browser: &Browser, site: &Site) {
         let tabs = browser.tabs::<3>(site);
@@ -150,6 +207,7 @@ mod measure {
     }
 
     pub(super) fn all() {
+        idle();
         for kind in [Kind::Chromium, Kind::Firefox] {
             println!("{kind:?}:");
             floors(&Browser::start(kind), &Site::new());
