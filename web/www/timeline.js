@@ -58,6 +58,7 @@ export function showError(doing, error) {
   const message = error?.message ?? String(error);
   const list = $("problems");
   $("no-problems").hidden = true;
+  $("problems-panel").open = true;
   list.prepend(
     el(
       "li",

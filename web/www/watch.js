@@ -36,6 +36,8 @@ export class Watch {
     const list = $("watch-states");
     list.replaceChildren();
     $("watch-panel").dataset.state = "watching";
+    $("watch-panel").open = true;
+    $("watch-panel").scrollIntoView({ block: "nearest" });
     setUsable($("watch-stop"), true);
     try {
       await each(this.#cluster.watch(key, { bucket }), signal, (state) => {

@@ -7,7 +7,7 @@ use paxoskv_browsers::{Browser, Kind, Tab, in_all_browsers};
 use paxoskv_harness::processes::{Cluster, free_port, run, until};
 use serde_json::json;
 
-use crate::demo::page::{cell, put};
+use crate::demo::page::{cell, put, unfold, unfold_all};
 use crate::http::cross_origin::{secret, with_secret};
 
 in_all_browsers!(
@@ -24,6 +24,10 @@ fn open(browser: &Browser, cluster: &Cluster, seat: u8) -> Tab {
 fn keys_locks_and_elections_work(kind: Kind) {
     let (browser, cluster) = (Browser::start(kind), Cluster::up(&[]));
     let [one, two] = [1, 2].map(|seat| open(&browser, &cluster, seat));
+    for tab in [&one, &two] {
+        unfold(tab, "#locks-panel");
+    }
+    unfold(&two, "#watch-panel");
     two.click("#watch-start");
     one.click("#first-key");
     one.press("dark\u{e007}");
@@ -140,6 +144,7 @@ fn long_values_fit_and_the_status_follows_the_seats() {
     cluster.run(1, &["put", &"k".repeat(300), &"v".repeat(5000)]).done();
     let tab = browser.open(&format!("http://{}/", cluster.address(1)));
     tab.shows("#keys :is(th, td):nth-child(2):not([scope])", "vvv");
+    unfold_all(&tab);
     for width in [360, 900, 1280] {
         let screen = json!({ "width": width, "height": 800, "deviceScaleFactor": 1, "mobile": false });
         tab.devtools("Emulation.setDeviceMetricsOverride", screen);

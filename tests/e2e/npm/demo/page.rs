@@ -44,6 +44,19 @@ pub(crate) fn put(tab: &Tab, key: &str, value: &str) {
     tab.click("#put");
 }
 
+/// Opens a folded panel by mouse. The driver cannot use the controls of a closed one.
+#[track_caller]
+pub(crate) fn unfold(tab: &Tab, panel: &str) {
+    tab.click(&format!("{panel}:not([open]) > summary"));
+    tab.shows(&format!("{panel}[open]"), "");
+}
+
+/// Opens all folded panels, for checks of the whole page.
+#[track_caller]
+pub(crate) fn unfold_all(tab: &Tab) {
+    tab.run("for (const fold of document.querySelectorAll('.fold')) fold.open = true");
+}
+
 /// The row of a text key, and one of its cells.
 pub(crate) fn cell(key: &str, cell: &str) -> String {
     format!("#keys-body tr[data-key='\"{key}\"'] {cell}")
@@ -57,6 +70,8 @@ fn keys_are_put_read_erased_and_watched(kind: Kind) {
         assert_eq!(tab.run("return document.querySelectorAll('#seats [data-state=connected]').length"), 2);
         assert_eq!(tab.run("return document.querySelectorAll('#seats [data-state=self]').length"), 1, "{n}");
     }
+    assert_eq!(three.run("return document.querySelectorAll('.fold[open]').length"), 0);
+    unfold(&three, "#watch-panel");
     three.fill("#watch-key", "leader");
     three.click("#watch-start");
     // By keyboard alone.
@@ -81,6 +96,9 @@ fn keys_are_put_read_erased_and_watched(kind: Kind) {
     one.shows(&cell("leader", ".number"), "1");
     three.shows("#watch-states li", "1");
     three.shows("#timeline li[data-kind=key]", "");
+    // A row's button unfolds the panel.
+    one.run_with("document.querySelector(given).click()", json!(cell("leader", "[data-action=watch]")));
+    one.shows("#watch-panel[open] #watch-states li", "1");
     // Only the keys with a prefix.
     put(&two, "other", "7");
     two.shows("#result", "Won: 7");
@@ -198,6 +216,7 @@ fn no_page_scrolls_sideways(kind: Kind) {
         const joined = () => frame.contentDocument.querySelector('#me-is').hidden === false
             || frame.contentDocument.querySelector('#cluster-name').textContent === given.cluster;
         while (!joined()) await new Promise((later) => setTimeout(later, 30));
+        for (const fold of page.querySelectorAll('.fold')) fold.open = true;
         const overhang = page.scrollWidth - page.clientWidth;
         frame.remove();
         return overhang";
@@ -212,6 +231,9 @@ fn no_page_scrolls_sideways(kind: Kind) {
 fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let [one, two, three] = pages::<3>(&browser, &site);
+    for tab in [&one, &two, &three] {
+        unfold(tab, "#locks-panel");
+    }
     one.click("#lock-acquire");
     one.shows("#lock-state", "This tab holds printer");
     one.shows("#lock-token", "1");
@@ -244,6 +266,7 @@ fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
     let four = browser.open(&site.page_url("by-hand"));
     one.shows("#election-state", "This tab is the leader, token 1");
     four.shows("#election-leader", "anna · 1");
+    unfold(&four, "#locks-panel");
     four.click("#lock-acquire");
     four.shows("#lock-state", "This tab holds printer");
     assert!(token(&four) > second);
@@ -252,6 +275,7 @@ fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
 fn puts_are_timed(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let [one, _two, _three] = pages::<3>(&browser, &site);
+    unfold(&one, "#latency-panel");
     one.click("#put-100");
     one.run("while (!/\\d/.test(document.querySelector('#latency-p50').textContent)) await new Promise((d) => setTimeout(d, 30))");
     assert!(
@@ -274,7 +298,7 @@ fn errors_are_shown_with_advice(kind: Kind) {
     // A seat that does not exist.
     let wrong = browser.open(&format!("{}&seat=9", site.page_url("alone")));
     wrong.shows("#quorum-text", "not in the cluster");
-    wrong.shows("#problems li[data-code=InvalidArgument] .why", "");
+    wrong.shows("#problems-panel[open] li[data-code=InvalidArgument] .why", "");
     // Another size than the other tabs' cluster.
     let other = browser.open(&format!("{}&size=5&seat=2", site.page_url("alone")));
     other.shows("#problems li[data-code=Refused] .what", "Refused");
@@ -315,6 +339,7 @@ fn a_page_that_comes_back_joins_again(kind: Kind) {
 fn keys_are_swapped_and_a_lock_has_a_ttl(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let [tab] = pages::<1>(&browser, &site);
+    unfold(&tab, "#watch-panel");
     tab.click("#watch-start");
     tab.click("#mutable");
     put(&tab, "leader", "anna");
@@ -334,6 +359,7 @@ fn keys_are_swapped_and_a_lock_has_a_ttl(kind: Kind) {
         tab.click(button);
         tab.shows("#result", result);
     }
+    unfold(&tab, "#locks-panel");
     tab.click("#lock-ttl");
     tab.click("#lock-acquire");
     tab.shows("#lock-state", "This tab holds printer");

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use super::lab::{Lab, SERVER};
 use super::page::{address, own_seat, scan, use_phone};
 use crate::demo::buzzer::{assert_one_winner, text};
-use crate::demo::page::cell;
+use crate::demo::page::{cell, unfold};
 
 const GUIDE: &str = include_str!("../../../../docs/start/devices.md");
 
@@ -160,6 +160,7 @@ fn agree(tabs @ [first, second, third]: [&Tab; 3]) {
 
     let granted = ["This device holds printer", "This device is the leader"];
     for (tab, [lock, election]) in [(first, granted), (second, ["Waiting", "Campaigning"])] {
+        unfold(tab, "#locks-panel");
         choose(tab, "#lock-acquire", "Acquire");
         choose(tab, "#election-campaign", "Campaign");
         tab.shows("#lock-state", lock);

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use super::lab::{HOST, Lab, RELAY, SERVER, SITE};
 use crate::demo::buzzer::assert_one_winner;
-use crate::demo::page::{cell, put};
+use crate::demo::page::{cell, put, unfold_all};
 
 /// Loads a library of `web/package.json` into the page.
 fn load(tab: &Tab, file: &str) {
@@ -56,9 +56,10 @@ pub(super) fn scan(tab: &Tab) -> String {
     text.as_str().expect("the screen shows no readable QR code").to_owned()
 }
 
-/// Checks axe's rules and the page's width on a phone, in both colour schemes.
+/// Checks axe's rules and the page's width on a phone, in both colour schemes. Leaves all panels unfolded.
 #[track_caller]
 fn assert_accessible(tab: &Tab) {
+    unfold_all(tab);
     load(tab, "axe-core/axe.min.js");
     for scheme in ["dark", "light"] {
         use_phone(tab, scheme);
