@@ -24,6 +24,11 @@ fn tabs_that_press_at_once_show_one_winner() {
     let [one, two] = [(); 2].map(|()| browser.open(&site.page_url("buzzer")));
     for tab in [&one, &two] {
         tab.shows("#players-count", "2");
+        // Tabs that join at once can pick the same colour, until one of them gives way.
+        tab.run(
+            "const colours = () => [...players.children].map((chip) => getComputedStyle(chip).backgroundColor);
+             while (new Set(colours()).size < 2) await new Promise((later) => setTimeout(later, 30))",
+        );
         tab.run("(window.go = new BroadcastChannel('go')).onmessage = () => buzz.click()");
     }
     for round in 1..=2 {
