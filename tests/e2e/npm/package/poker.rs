@@ -12,6 +12,7 @@ use crate::tabs::rooms::relay;
 in_both_browsers!(one_link_leads_to_one_game_after_a_recovery: long_in_firefox);
 
 const PAGE: &str = include_str!("../../../../web/examples/poker/index.html");
+const STYLE: &str = include_str!("../../../../web/examples/poker/poker.css");
 const SOURCE: &str = include_str!("../../../../web/examples/poker/poker.tsx");
 
 /// Shares the page's membership, so that the test can see who has a seat. It also collects uncaught errors.
@@ -75,10 +76,24 @@ impl Player {
         self.tab.run_with("document.querySelector(given).click()", json!(button));
     }
 
+    fn enter(&self, name: &str) {
+        self.tab.shows(".welcome button", "Join the game");
+        self.tab.fill(".welcome input", name);
+        self.press(".welcome button", "Join the game");
+    }
+
+    /// The link that the invitation button copies. A script's click may not write to the real clipboard.
+    fn invite(&self) -> String {
+        self.tab.run("navigator.clipboard.writeText = async (text) => void (window.copied = text)");
+        self.press(".invite button", "Invite players");
+        self.tab.shows(".invite [role=status]", "Link copied");
+        self.tab.run("return copied").as_str().unwrap().to_owned()
+    }
+
     fn add_story(&self, title: &str) {
-        self.tab.shows("form button", "Add story");
-        self.tab.fill("form input", title);
-        self.press("form button", "Add story");
+        self.tab.shows(".add button", "Add story");
+        self.tab.fill(".add input", title);
+        self.press(".add button", "Add story");
         self.tab.shows("fieldset:last-of-type legend", title);
     }
 
@@ -93,6 +108,7 @@ impl Player {
 fn site(relay: &str) -> Site {
     let made = bundle_with(&(SOURCE.replace("ws://127.0.0.1:7400", relay) + PROBE), ROOMS_WASM);
     std::fs::write(made.path().join("index.html"), PAGE.replace("poker.tsx", "page.js")).unwrap();
+    std::fs::write(made.path().join("poker.css"), STYLE).unwrap();
     Site::of(made)
 }
 
@@ -102,9 +118,8 @@ const EVERYBODY: [&str; 3] = ["Anna (host)", "Bert", "Cleo"];
 /// Anna hosts, adds two stories and reloads, and everybody votes on the first.
 fn play(players: [&Player; 3]) {
     let [anna, ..] = players;
-    for (player, name) in players.iter().zip(NAMES) {
+    for player in players {
         player.tab.shows("main > button", "Become the host");
-        player.tab.fill("main > input", name);
     }
     anna.press("main > button", "Become the host");
     anna.add_story("Login");
@@ -114,8 +129,8 @@ fn play(players: [&Player; 3]) {
         player.vote(1, card);
     }
     for player in players {
-        player.sees("main > ul li", &EVERYBODY);
-        player.sees("fieldset li", &["Anna: ✓", "Bert: ✓", "Cleo: ✓"]);
+        player.sees(".players li", &EVERYBODY);
+        player.sees("fieldset li", &["✓ Anna", "✓ Bert", "✓ Cleo"]);
         player.tab.run("while (!cluster.seat) await new Promise((go) => setTimeout(go, 30))");
     }
 }
@@ -125,9 +140,14 @@ fn one_link_leads_to_one_game_after_a_recovery(kind: Kind) {
     let (site, open) =
         (site(&address), |who: usize, link: &str| Player::open(kind, profiles[who].path(), link));
     let anna = open(0, &site.url());
-    anna.sees("main > ul li", &["Guest"]);
-    let link = anna.link();
+    anna.enter(NAMES[0]);
+    anna.sees(".players li", &["Anna"]);
+    let link = anna.invite();
+    assert_eq!(link, anna.link());
     let mut guests = [1, 2].map(|who| (who, open(who, &link)));
+    for (who, guest) in &guests {
+        guest.enter(NAMES[*who]);
+    }
     play([&anna, &guests[0].1, &guests[1].1]);
 
     // Two of three seats would need no recovery. So the room first shrinks to the player who will return last.
@@ -145,35 +165,36 @@ fn one_link_leads_to_one_game_after_a_recovery(kind: Kind) {
     third.tab.run(has_copy);
     // Anna has never seen this vote.
     third.vote(2, 3);
-    second.sees("fieldset:last-of-type li", &[&format!("{}: ✓", NAMES[late])]);
+    second.sees("fieldset:last-of-type li", &[&format!("✓ {}", NAMES[late])]);
     second.tab.run_with(UNTIL_COPIED, third.tab.run("return cluster.memberId"));
     second.quit();
     third.quit();
 
     let [anna, second] = [0, early].map(|who| open(who, &link));
     for player in [&anna, &second] {
-        player.tab.shows("p button", "Recover");
+        player.tab.shows(".notice button", "Recover");
     }
     for player in [&anna, &second] {
         // On a slow machine, the second page has already followed the first.
-        player.tab.run("document.querySelector('p button')?.click()");
+        player.tab.run("document.querySelector('.notice button')?.click()");
     }
     for player in [&anna, &second] {
-        player.tab.shows("[role=status]", "This game was recovered");
+        player.tab.shows(".notice[role=status]", "This game was recovered");
     }
-    anna.sees("main > ul li", &[EVERYBODY[0], NAMES[early]]);
+    anna.sees(".players li", &[EVERYBODY[0], NAMES[early]]);
     anna.vote(2, 1);
 
     let third = open(late, &link);
-    anna.sees("main > ul li", &EVERYBODY);
+    anna.sees(".players li", &EVERYBODY);
     for story in ["first", "last"] {
-        anna.press(&format!("fieldset:{story}-of-type button:last-of-type"), "Reveal");
+        anna.press(&format!("fieldset:{story}-of-type > button"), "Reveal");
     }
     for player in [&anna, &second, &third] {
-        player.tab.shows("[role=status]", "This game was recovered");
-        player.sees("main > ul li", &EVERYBODY);
-        player.sees("fieldset:first-of-type li", &["Anna: 1", "Bert: 2", "Cleo: 3"]);
-        player.sees("fieldset:last-of-type li", &["Anna: 1", &format!("{}: 3", NAMES[late])]);
+        player.tab.shows(".notice[role=status]", "This game was recovered");
+        player.sees(".players li", &EVERYBODY);
+        player.sees("fieldset:first-of-type li", &["1 Anna", "2 Bert", "3 Cleo"]);
+        player.tab.shows("fieldset:first-of-type output", "Average: 2");
+        player.sees("fieldset:last-of-type li", &["1 Anna", &format!("3 {}", NAMES[late])]);
         assert_eq!(player.link(), anna.link());
         assert_eq!(player.tab.run("return errors"), json!([]));
     }
