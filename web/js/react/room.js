@@ -1,9 +1,9 @@
 // `useRoom`. `react.d.ts` documents it.
 
-import { useCallback, useEffect, useMemo, useSyncExternalStore } from "react";
+import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 
 import { invalid } from "../common/errors.js";
-import { readLink, watchLink, writeLink } from "./link.js";
+import { keepLink, wantedLink, watchLink, writeLink } from "./link.js";
 import { warnIfDifferent } from "./options.js";
 import { CONNECTING, Visit } from "./visit.js";
 
@@ -17,8 +17,11 @@ const NEW_LINK = {};
 export function useRoom(source, given) {
   checkArguments(source, given);
   const { link, ticket, ...options } = given ?? {};
+  /** @type {{ current: Room | undefined }} */
+  const linked = useRef(undefined);
+  const readAddress = () => wantedLink(linked.current?.ticket);
   // A server, and the render that hydrates its page, do not know the address.
-  const address = useSyncExternalStore(watchLink, () => (link ? readLink() : undefined), () => undefined);
+  const address = useSyncExternalStore(watchLink, () => (link ? readAddress() : undefined), () => undefined);
   const newRoom = useMemo(() => ({}), [ticket || undefined]);
   const wanted = link ? (address === "" ? NEW_LINK : address) : ticket || newRoom;
   const name = source && ("join" in source ? wanted : source);
@@ -31,10 +34,13 @@ export function useRoom(source, given) {
 
   useEffect(() => warnIfDifferent({ options: Visit.find(name)?.options ?? options }, { options }, "useRoom"));
   useEffect(() => {
-    if (!link || !state.room || address !== readLink()) return;
+    const isCurrent = link && address === readAddress();
+    linked.current = link ? state.room : undefined;
+    if (!isCurrent || !state.room) return undefined;
     writeLink(state.room.ticket);
     Visit.find(name)?.dropName(NEW_LINK);
-  }, [state.room, address]);
+    return keepLink(state.room.ticket);
+  });
   return state;
 }
 

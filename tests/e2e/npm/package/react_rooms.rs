@@ -73,6 +73,14 @@ fn the_address_selects_the_room() {
              return [state.room.ticket === ticket, state.room.memberId === memberId]",
         );
         assert_eq!(is_same_member, json!([true, true]), "a restored page joins again");
+        let stays = tab.run(
+            "const { room } = state;
+             history.pushState(null, '', '?sort=new');
+             await settle(() => (window.state = useRoom(rooms, { relay, link: true })).status, 'ready');
+             await until(() => location.hash === `#${room.ticket}`);
+             return [state.room === room, location.search]",
+        );
+        assert_eq!(stays, json!([true, "?sort=new&invited"]), "a router drops the fragment");
         let cut_off = tab.run(
             "const [first, other] = [state.room, await webrtc.createRoom(device())];
              location.hash = other.ticket;
