@@ -1,10 +1,12 @@
 import type { Election as FullElection, PaxosError, State } from "./paxoskv.js";
 import type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds } from "./paxoskv.js";
 import type { Disposes, HeldLock, QuorumOptions, Revised, TimedOptions, Version } from "./paxoskv.js";
+import type { Handler, JoinOptions as FullOptions, Presence, ServeOptions } from "./paxoskv.js";
 import type { DatabaseKey } from "./types/globals.js";
 
 export type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds, Revised, State, Version };
 export type { HeldLock, QuorumOptions, TimedOptions };
+export type { Handler, LeaderCallOptions, Leading, ListedMember, Member, Presence, ServeOptions } from "./paxoskv.js";
 export { PaxosError } from "./paxoskv.js";
 
 /** A key: a string, a number, a `Date`, bytes, or an array of such. */
@@ -47,9 +49,11 @@ export interface CampaignOptions extends TimedOptions {
 }
 
 /** One leader at a time, whose value all tabs can see. */
-export interface Election<T = unknown> extends Omit<FullElection<T>, "campaign"> {
+export interface Election<T = unknown> extends Omit<FullElection<T>, "campaign" | "serve"> {
   /** Waits until elected. `signal` and `timeout` end the waiting, not the leadership. */
   campaign(value: T, options?: CampaignOptions): Promise<Held>;
+  /** Campaigns, and answers calls while this tab leads, as in `paxoskv`. Returns the function that stops it. */
+  serve<R = unknown>(handler: Handler<R>, options?: Omit<ServeOptions<T>, "ttl">): () => void;
 }
 
 /**
@@ -108,6 +112,14 @@ export interface Cluster extends Disposes {
   call<A = unknown>(to: SessionLike, request: unknown, options?: TimedOptions): Promise<A>;
   /** The messages to this tab. Each reaches one loop: for several readers, use `"paxoskv/messages"`. */
   messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
+  /** The tabs that have set a value. */
+  readonly presence: Presence;
+  /**
+   * Sends a message to every other member that is registered: by `presence.set`, or shortly after it first calls
+   * `messages`. Resolves to the number that confirmed it within `timeout`, which is 5 s unless set. It
+   * delivers as `send` does: at most once, and in any order unless each call is awaited.
+   */
+  broadcast(value: unknown, options?: TimedOptions): Promise<number>;
 
   /** Leaves: what this tab holds is free. A page that is left does this by itself. */
   leave(): Promise<void>;
@@ -116,5 +128,6 @@ export interface Cluster extends Disposes {
 /** Joins the tabs of this browser that go by that name. With `throwOnLeave`, `leave()` fails open loops. */
 export function join(
   name: string,
-  options?: TimedOptions & { transport?: "tabs" | undefined; throwOnLeave?: boolean | undefined },
+  options?: TimedOptions &
+    Pick<FullOptions, "throwOnLeave" | "rejoin" | "onCleared"> & { transport?: "tabs" | undefined },
 ): Promise<Cluster>;

@@ -13,6 +13,7 @@ export interface Mailbox {
  * arrives just as the last listener stops can be lost.
  *
  * A listener is not awaited. Its error is uncaught, like that of an event listener, and does not affect the others.
+ * A `call` rejects with `Refused` if all listeners have failed.
  * The subscription ends when the returned function is called, when `signal` is aborted, or when `messages()` would end.
  */
 export function subscribe<T = unknown>(

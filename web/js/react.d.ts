@@ -21,7 +21,8 @@ export function useCluster(
  * uses: `"paxoskv"`, `"paxoskv/lite"`, `"paxoskv/ws"` or `"paxoskv/libp2p"`.
  *
  * Components that name the same cluster share one membership, with the options of the first of them, also in StrictMode. The tab
- * leaves when the last one is unmounted, and joins again when the page was left and is shown again. Where it cannot join, the
+ * leaves when the last one is unmounted, and joins again when the page is restored or the site's data was cleared.
+ * Where it cannot join, the
  * `PaxosError` is thrown while rendering, for an error boundary.
  */
 export function useCluster(
@@ -93,7 +94,7 @@ export function useRoom(rooms: Rooms | undefined, options: UseRoomOptions): Room
 export function useRoom(room: Room | undefined, options?: Pick<UseRoomOptions, "follow">): RoomState;
 
 /**
- * The members of a room that have a presence value; `undefined` until they are known. With a `value`, this member is
+ * The members of a room or of a cluster of tabs that have a presence value; `undefined` until they are known. With a `value`, this member is
  * listed while the component is mounted. If several components give one, the latest counts.
  */
 export function usePresence<T = unknown>(

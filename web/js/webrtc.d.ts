@@ -1,6 +1,7 @@
-import type { CallOptions, Cluster, Iteration, Milliseconds, QuorumOptions, TimedOptions } from "./types/cluster.js";
+import type { CallOptions, Cluster, Iteration, Milliseconds, TimedOptions } from "./types/cluster.js";
 import type { StorageHook } from "./types/hooks.js";
 import type { JoinOptions } from "./types/join.js";
+import type { Presence } from "./types/presence.js";
 
 export * from "./types/cluster.js";
 export type { StorageContext, StorageHook, Store } from "./types/hooks.js";
@@ -97,33 +98,6 @@ export interface Network {
   /** Why signalling fails, or why a peer was refused. */
   reason?: string | undefined;
   peers: Peer[];
-}
-
-/** A member that has set a presence value. Each tab is one. */
-export interface Member<T = unknown> {
-  /** Its own session: the address for `send`, and the `from` of its messages. It changes when that session ends. */
-  readonly id: string;
-  readonly value: T;
-  readonly isSelf: boolean;
-}
-
-export interface ListedMember<T = unknown> extends Member<T> {
-  /** Its {@link Room.memberId}. A list has each once. That of an earlier release's member changes on a reload. */
-  readonly memberId: string;
-}
-
-/** Who is in a room. It uses the bucket `"paxoskv.presence"`. */
-export interface Presence {
-  /**
-   * Lists this member with a value until it leaves, or sets `undefined`. A member that loses its session, as in sleep,
-   * drops out, and returns by itself. Resolves once this value or a later one is stored. `timeout` and `signal` end
-   * only the wait.
-   */
-  set(value: unknown, options?: TimedOptions): Promise<void>;
-  /** The members, in the same order on every device. It needs a quorum. */
-  list<T = unknown>(options?: TimedOptions): Promise<ListedMember<T>[]>;
-  /** The whole list, now and after each change. */
-  watch<T = unknown>(options?: QuorumOptions): Iteration<ListedMember<T>[]>;
 }
 
 /** The data from which `recover` has started a room. */

@@ -63,7 +63,7 @@ async function start() {
   document.body.dataset.state = "joining";
   draw();
   try {
-    // Only rooms have `presence`, but its module works among tabs too.
+    // The presence of rooms works in any cluster, also beside native nodes.
     const [entry, { Presence }] = await Promise.all([packageFor(asked), "../pkg/webrtc/presence.js"].map(load));
     await before?.leave();
     const joined = await (room ? room.enter(entry, signal) : entry.join(asked.name, options(asked)));
@@ -72,7 +72,7 @@ async function start() {
     document.body.dataset.state = "joined";
     cluster.closed.then((reason) => signal.aborted || room?.isLeaving || fail("Cluster membership", reason));
     log("cluster", `This ${SELF} joined `, room ? "the room" : strong(asked.name));
-    peers = new Peers(cluster.presence ?? new Presence(cluster));
+    peers = new Peers(room ? cluster.presence : new Presence(cluster));
     changeSeats.attach(cluster);
     latency.attach(cluster, signal);
     watch.attach(cluster, signal);

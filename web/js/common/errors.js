@@ -37,3 +37,15 @@ export function lacks(what) {
   const advice = globalThis["process"]?.versions?.node ? '; outside browsers, import "paxoskv/node"' : "";
   return `this browser has no ${what}${advice}`;
 }
+
+/** Reports an error of the application's callback as the browser does for an event listener. */
+export const throwUncaught = (error) =>
+  queueMicrotask(() => {
+    throw error;
+  });
+
+/** Why a member leaves when the site's data is gone. */
+export const dataCleared = (message) => Object.assign(new PaxosError("Storage", message), { dataCleared: true });
+
+/** The private method of a message that tells its sender that no answer will come. */
+export const REFUSE = Symbol("refuse");

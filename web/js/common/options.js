@@ -71,6 +71,10 @@ const KINDS = {
   ttl: kind("whole milliseconds, from 1,000 (1 second) to 86,400,000 (24 hours)", isWithin(1_000, 86_400_000)),
   // Messages.
   endWithSession: FLAG,
+  retry: FLAG,
+  value: ANY,
+  concurrent: FLAG,
+  onLead: kind("a function", (value) => typeof value === "function"),
   // Seats.
   with: SEAT,
   // Joining.
@@ -96,6 +100,8 @@ const KINDS = {
   links: kind("a function that starts a transport", (value) => typeof value === "function"),
   persist: FLAG,
   throwOnLeave: FLAG,
+  rejoin: FLAG,
+  onCleared: kind("a function", (value) => typeof value === "function"),
   sessionSilence: TIME,
   sessionGrace: TIME,
   suspendAfter: TIME,

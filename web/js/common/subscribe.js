@@ -1,6 +1,6 @@
 // Shares one `messages()` loop among listeners. `messages.d.ts` documents it.
 
-import { ignore, invalid } from "./errors.js";
+import { REFUSE, ignore, invalid, throwUncaught } from "./errors.js";
 import { isA, tagOf } from "./realms.js";
 
 /** @import { Mailbox, Message } from "../messages.js" */
@@ -8,12 +8,6 @@ import { isA, tagOf } from "./realms.js";
 
 /** @type {WeakMap<Mailbox, Loop>} */
 const loops = new WeakMap();
-
-/** @param {unknown} error */
-const throwUncaught = (error) =>
-  queueMicrotask(() => {
-    throw error;
-  });
 
 class Loop {
   /** @type {Set<Subscription>} */
@@ -39,13 +33,21 @@ class Loop {
     this.subscriptions.forEach(({ stop }) => stop());
   }
 
-  /** @param {Message} message */
+  /** @param {Message} message It is refused once all listeners have failed, because any other may still answer. */
   #deliver(message) {
+    let [called, failed] = [0, 0];
+    /** @param {unknown} error */
+    const fail = (error) => {
+      throwUncaught(error);
+      queueMicrotask(() => ++failed === called && Object(message)[REFUSE]?.());
+    };
     for (const subscription of [...this.subscriptions]) {
+      if (!this.subscriptions.has(subscription)) continue;
+      called += 1;
       try {
-        if (this.subscriptions.has(subscription)) subscription.listener.call(undefined, message);
+        Promise.resolve(subscription.listener.call(undefined, message)).catch(fail);
       } catch (error) {
-        throwUncaught(error);
+        fail(error);
       }
     }
   }

@@ -11,6 +11,10 @@ import { anySignal } from "../common/signals.js";
 import { Tab, aborted, copied, iterate, restored, sleep, tabOf } from "./lite_tab.js";
 import { AMBIGUOUS, isAmbiguousNumber } from "../common/ambiguous_keys.js";
 import { PaxosError, invalid } from "../common/errors.js";
+import { bindMethods } from "../common/bound.js";
+import { warnIfMixed } from "../common/mixed_entries.js";
+import { Server, callLeader } from "../common/serve.js";
+import { TabPresence } from "../common/tab_presence.js";
 import { Store } from "./store.js";
 import { checkRevisable, isAt, refuseOlderTabs, revisionsLock, shown, versionOf } from "./mutable.js";
 
@@ -22,11 +26,21 @@ const MISSING =
   "openSession resumeSession renewSession endSession replace resize status statuses";
 
 export async function join(name, options) {
-  const limits = known(options, "timeout transport throwOnLeave");
+  const limits = known(options, "timeout transport throwOnLeave rejoin onCleared");
+  if (limits.onCleared && !limits.rejoin) throw invalid("options.onCleared: needs rejoin: true");
   const scope = `paxoskv-lite/${text(name, "name")}`;
   if (!globalThis.navigator?.locks || !globalThis.indexedDB) {
     throw new PaxosError("Refused", "no Web Locks or IndexedDB: use https or localhost, and a 2024+ browser");
   }
+  const memberId = crypto.randomUUID();
+  if (!limits.rejoin) return (await joinOnce(name, scope, memberId, limits)).cluster;
+  // Only pages that use it download it.
+  const { Membership, handleOf } = await import("../common/rejoin_handle.js");
+  const again = (signal) => joinOnce(name, scope, memberId, { ...limits, signal, timeout: undefined });
+  return handleOf(new Membership(await joinOnce(name, scope, memberId, limits), again, limits));
+}
+
+async function joinOnce(name, scope, memberId, limits) {
   const tab = new Tab(scope);
   tab.throwOnLeave = limits.throwOnLeave;
   const store = new Store(tab);
@@ -36,7 +50,8 @@ export async function join(name, options) {
     tab.leave();
     throw error;
   }
-  return new Cluster(name, tab, store);
+  warnIfMixed(name, `paxoskv/${name}/node/`);
+  return { cluster: new Cluster(name, tab, store, memberId), leaving: tab.over, dataId: store.identity };
 }
 
 function text(value, what) {
@@ -66,22 +81,35 @@ async function addressOf(session, what) {
 const mailboxOf = (id, { owner, generation }) => [owner, ...id, generation].join("/");
 const isSame = (one, other) => ["generation", "revision", "vacant"].every((name) => one?.[name] === other?.[name]);
 const isThere = ({ vacant }) => !vacant;
+/** For each lock or leadership, a signal that is aborted once it is released or lost. */
+const ends = new WeakMap();
 
 /** A record has a `generation`, and a `value` or `vacant`. It may be `erasable`, and have an end: `until`, or that of its `owner`. */
 class Cluster {
   #tab;
   #store;
+  #presence;
   /** The signals of the updates that take their own turns. */
   #retries = new WeakSet();
   /** Keeps Vue from wrapping it in a proxy, through which private fields cannot be read. */
   [Symbol.toStringTag] = "Cluster";
 
-  constructor(name, tab, store) {
+  constructor(name, tab, store, memberId) {
     this.name = name;
     this.#tab = tab;
     this.#store = store;
     this.closed = aborted(tab.over);
     this.session = Promise.resolve({ id: tab.id, toString: () => tab.id });
+    this.#presence = new TabPresence({
+      scope: tab.scope,
+      memberId,
+      leaving: tab.over,
+      address: () => this.session,
+      call: (options, work) => tab.call(known(options), work),
+      iterate: (options, generate) => iterate(tab, known(options, "onQuorum").signal, generate),
+    });
+    this.presence = this.#presence.handle;
+    bindMethods(this);
   }
 
   async leave(options) {
@@ -312,7 +340,7 @@ class Cluster {
     const release = () => (released ??= this.#vacate(id, record).catch(() => {}).then(() => hold.free()));
     this.#tab.open([session, mailboxOf(id, record)], ended);
     aborted(lost).then(release);
-    return {
+    const held = {
       name: id[1],
       mode,
       fencingToken: record.generation,
@@ -328,6 +356,8 @@ class Cluster {
       },
       [DISPOSE]: release,
     };
+    ends.set(held, ended);
+    return held;
   }
 
   /** Puts the record of a holder, unless that has lost the lock meanwhile. */
@@ -348,17 +378,29 @@ class Cluster {
     noOptions(options);
     const id = ["election", text(name, "name")];
     let office;
+    const campaign = async (value, options) => {
+      return (office = await this.#take(id, copied(value), known(options, "timeout steal")));
+    };
+    const server = new Server({
+      leaving: this.#tab.over,
+      campaign: ({ value = null, signal }) => campaign(value, { signal }),
+      ended: (held) => ends.get(held),
+      requests: (held, signal) => held.messages({ signal }),
+    });
     return {
-      campaign: async (value, options) => {
-        return (office = await this.#take(id, copied(value), known(options, "timeout steal")));
-      },
+      campaign: (value, options) => server.adopt(campaign(value, options)),
+      serve: (handler, options) => server.serve(handler, known(options, "value concurrent onLead")),
       resign: async (options) => office?.release(options),
       leader: async (options) => {
         const record = await this.#tab.call(known(options, "timeout", warn), () => this.#read(id));
         return record.vacant ? undefined : shown(record);
       },
       observe: (options) => this.#states(id, options),
-      call: async (request, options) => this.#tab.call(known(options), (over) => this.#ask(id, copied(request), over)),
+      call: async (request, options) => {
+        const [limits, copy] = [known(options, "timeout retry"), copied(request)];
+        const attempt = (timeout) => this.#tab.call({ ...limits, timeout }, (over) => this.#ask(id, copy, over));
+        return callLeader(attempt, limits);
+      },
     };
   }
 
@@ -394,8 +436,15 @@ class Cluster {
     return this.#send(to, request, true, options);
   }
 
+  async broadcast(value, options) {
+    const [copy, limits] = [copied(value), known(options)];
+    return this.#presence.broadcast((to, timeout) => this.send(to, copy, { ...limits, timeout }), limits);
+  }
+
   messages(options) {
-    return this.#tab.messages(this.#tab.id, known(options, "signal").signal);
+    const messages = this.#tab.messages(this.#tab.id, known(options, "signal").signal);
+    this.#presence.register();
+    return messages;
   }
 }
 

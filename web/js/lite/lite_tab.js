@@ -1,7 +1,7 @@
 // A tab among others, for "paxoskv/lite": a Web Lock says that it is alive, and a BroadcastChannel carries what tabs say.
 
 import { DISPOSE } from "../common/dispose.js";
-import { PaxosError, invalid } from "../common/errors.js";
+import { PaxosError, REFUSE, invalid } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
 import { warn } from "../common/warn.js";
 import { withoutProxies } from "./values.js";
@@ -169,7 +169,8 @@ export class Tab {
         noOptions(options);
         return this.say({ re: id, value: copied(value) });
       };
-      yield { from, data, answer };
+      const refuse = () => this.say({ re: id, error: ["Refused", "the receiver has failed, and will not answer"] });
+      yield Object.defineProperty({ from, data, answer }, REFUSE, { value: refuse });
     }
   }
 

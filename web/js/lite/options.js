@@ -45,8 +45,10 @@ function problemOf(name, value) {
   }
   if (name === "mode") return !["exclusive", "shared"].includes(value) && 'expected "exclusive" or "shared"';
   if (name === "transport") return String(value) !== "tabs" && UNSUPPORTED;
-  if (name === "onQuorum") return typeof value !== "function" && "expected a function";
-  if (name === "mutable" || name === "throwOnLeave") return typeof value !== "boolean" && "expected true or false";
+  if (/^on[A-Z]/.test(name)) return typeof value !== "function" && "expected a function";
+  if (["mutable", "throwOnLeave", "rejoin", "retry", "concurrent"].includes(name)) {
+    return typeof value !== "boolean" && "expected true or false";
+  }
   if (["erasable", "wait", "ifAvailable", "steal"].includes(name)) {
     return typeof value !== "boolean" && warn(`options.${name}: expected true or false`);
   }

@@ -1,7 +1,7 @@
 // The IndexedDB store of "paxoskv/lite". It reconnects when the browser drops the connection, as Safari does while the
 // device sleeps, and leaves no transaction open while the page is frozen, which would block all other tabs.
 
-import { PaxosError, invalid } from "../common/errors.js";
+import { PaxosError, dataCleared, invalid } from "../common/errors.js";
 import { sleep } from "./lite_tab.js";
 
 /** @typedef {import("./mutable.js").Stored | undefined} Stored */
@@ -17,7 +17,7 @@ export class Store {
   /** @type {Promise<IDBDatabase> | undefined} */
   #connection;
   /** @type {string | undefined} The names of the object stores, which identify the database. */
-  #identity;
+  identity;
 
   /** @param {import("./lite_tab.js").Tab} tab */
   constructor(tab) {
@@ -29,7 +29,7 @@ export class Store {
   open() {
     return (this.#connection ??= new Promise((resolve, reject) => {
       const request = indexedDB.open(this.#tab.scope);
-      const leave = () => this.#tab.leave(new PaxosError("Storage", "the site's data was deleted"));
+      const leave = () => this.#tab.leave(dataCleared("the site's data was deleted"));
       request.onerror = () => reject(failed(request.error));
       request.onupgradeneeded = () => {
         request.result.createObjectStore(STORE);
@@ -38,7 +38,7 @@ export class Store {
       };
       request.onsuccess = () => {
         const identity = String([...request.result.objectStoreNames]);
-        if (identity !== (this.#identity ??= identity)) leave();
+        if (identity !== (this.identity ??= identity)) leave();
         request.result.onversionchange = leave;
         // Any read reconnects, and so finds out whether the data is still there.
         request.result.onclose = () => this.transact(STORE).catch(() => {});
@@ -89,7 +89,9 @@ export class Store {
       this.#tab.frozen.throwIfAborted();
       const transaction = database.transaction(STORE, next ? "readwrite" : "readonly", { durability: "strict" });
       const request = transaction.objectStore(STORE).get(id);
-      this.#tab.frozen.addEventListener("abort", () => transaction.abort(), { signal: reading.signal });
+      // A read needs nothing more from this page, so it ends even if the page blocks now.
+      if (!next) transaction.commit();
+      else this.#tab.frozen.addEventListener("abort", () => transaction.abort(), { signal: reading.signal });
       // Firefox completes a committed transaction even if its write failed.
       transaction.onabort = transaction.onerror = ({ target }) => reject(/** @type {IDBRequest} */ (target).error);
       request.onsuccess = () => {
@@ -97,7 +99,11 @@ export class Store {
         // Other tabs would not be notified of the change.
         if (this.#tab.over.aborted) return reject(this.#tab.over.reason);
         const record = next?.(request.result);
-        if (!record) return resolve({ record: request.result, changed: false });
+        if (!record) {
+          // The caller may show a dialog, during which an open transaction would block all other tabs.
+          transaction.oncomplete = transaction.onabort = () => resolve({ record: request.result, changed: false });
+          return next && transaction.commit();
+        }
         try {
           transaction.objectStore(STORE).put(record, id);
         } catch (error) {

@@ -4,12 +4,14 @@
 // its sessions and its locks, which end when a method ends them.
 
 import { warnIfAmbiguous } from "../common/ambiguous_keys.js";
+import { bindMethods } from "../common/bound.js";
 import { clock } from "../common/clock.js";
 import { DISPOSE } from "../common/dispose.js";
 import { encode } from "../common/encode.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
 import { count, read, seatNumber, sessionId, text, version } from "../common/options.js";
+import { Server, callLeader } from "../common/serve.js";
 import { MIXED_TTL, mixesTtl } from "../common/update.js";
 import { unlessAborted } from "../common/waiting.js";
 import { retryOverloaded, timed } from "./calls.js";
@@ -25,6 +27,7 @@ import { withReset } from "./reset.js";
 import { isUp } from "./seats.js";
 import { adoptSession, markClosed, openSession } from "./session.js";
 import { ownMessages, untilLeave } from "./streams.js";
+import { askLeader, markServed, requestsOf } from "./ttl_leaders.js";
 
 /** @typedef {import("../types/cluster.js").Cluster} Promised */
 
@@ -49,6 +52,16 @@ function keyOf(key) {
 const watch = (tab, begin, options) =>
   withQuorum(tab, untilLeave(tab, tab.iterate(begin, options.signal, tab.unlessCleared)), options);
 
+function refusePresence() {
+  throw new PaxosError("Unsupported", "presence and broadcast need a room, or a cluster that has only tabs");
+}
+
+const NO_PRESENCE = {
+  set: async (_value, _options) => refusePresence(),
+  list: async (_options) => refusePresence(),
+  watch: refusePresence,
+};
+
 const tabs = new WeakMap();
 
 /** @type {(cluster: Cluster) => import("./tab.js").Tab} For the package's own modules. */
@@ -63,6 +76,7 @@ export class Cluster extends Handle {
     super();
     this.#tab = tab;
     tabs.set(this, tab);
+    bindMethods(this);
   }
 
   get name() {
@@ -197,7 +211,7 @@ export class Cluster extends Handle {
 
   election(name, options) {
     warnAllIgnored(options, "election takes no options; pass them to campaign");
-    return new Election(this.#tab, text(name, "name"));
+    return new Election(this, text(name, "name"));
   }
 
   async barrier(name, parties, options) {
@@ -270,6 +284,16 @@ export class Cluster extends Handle {
     return ownMessages(this.#tab, read("messages", options, "endWithSession signal"));
   }
 
+  /** @returns {Promised["presence"]} */
+  get presence() {
+    return NO_PRESENCE;
+  }
+
+  /** @returns {Promise<number>} */
+  async broadcast(_value, _options) {
+    return refusePresence();
+  }
+
   async replace(seat, options) {
     const { with: heir, timeout, signal } = read("replace", options, `with ${TIMED}`);
     return this.#tab.request((core) => core.replace(seatNumber(seat, "seat"), heir, timeout), signal);
@@ -331,13 +355,31 @@ class Election extends Handle {
   #name;
   /** The offices that this object has won. */
   #offices = [];
+  #cluster;
+  #server;
 
-  constructor(tab, name) {
+  constructor(cluster, name) {
     super();
-    [this.#tab, this.#name] = [tab, name];
+    [this.#cluster, this.#tab, this.#name] = [cluster, tabOf(cluster), name];
+    const campaign = async ({ value = null, ttl, signal }) => {
+      if (ttl) await markServed(cluster, name, signal);
+      return this.#campaign(value, { ttl, signal });
+    };
+    const requests = (held, signal) => requestsOf(cluster, name, held, signal);
+    const ended = (held) => this.#offices.find((office) => office.held === held)?.ended ?? AbortSignal.abort();
+    this.#server = new Server({ leaving: this.#tab.leaving, campaign, ended, requests });
+    bindMethods(this);
   }
 
-  async campaign(value, options) {
+  campaign(value, options) {
+    return this.#server.adopt(this.#campaign(value, options));
+  }
+
+  serve(handler, options) {
+    return this.#server.serve(handler, read("serve", options, "value ttl concurrent onLead signal"));
+  }
+
+  async #campaign(value, options) {
     const [item, checked] = [encode(value), read("campaign", options, `steal ${HELD}`)];
     const prepare = (core, timeout) => core.campaign(this.#name, item, timeout, checked.steal ?? false);
     const take = fromCluster(this.#tab, checked, prepare);
@@ -357,8 +399,11 @@ class Election extends Handle {
   }
 
   async call(request, options) {
-    const { timeout, signal } = read("call", options, TIMED);
-    return this.#tab.request((core) => core.callLeader(this.#name, encode(request), timeout), signal);
+    const [checked, item, tab] = [read("call", options, `retry ${TIMED}`), encode(request), this.#tab];
+    const ask = (name, { timeout, signal }) => tab.request((core) => core.callLeader(name, item, timeout), signal);
+    const timedOut = () => tab.timedOut();
+    const attempt = (timeout) => askLeader(this.#cluster, this.#name, ask, { ...checked, timeout }, timedOut);
+    return callLeader(attempt, checked);
   }
 
   observe(options) {

@@ -147,6 +147,11 @@ export class Owner {
     tab.call(() => holding.lost(), this.#unwanted.signal).then((loss) => this.lose(loss), ignore);
   }
 
+  /** Aborted once it is released, lost or detached. */
+  get ended() {
+    return this.#unwanted.signal;
+  }
+
   get holding() {
     return this.#holding;
   }

@@ -3,6 +3,7 @@
 import { decode } from "../common/decode.js";
 import { DISPOSE } from "../common/dispose.js";
 import { encode } from "../common/encode.js";
+import { REFUSE } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { read } from "../common/options.js";
 import { unlessAborted } from "../common/waiting.js";
@@ -22,6 +23,13 @@ class Message extends Handle {
     [this.#tab, this.#received] = [tab, received];
     this.from = decode(received.sender());
     this.data = decode(received.data());
+    // It can be destructured, and the message can still be cloned.
+    Object.defineProperty(this, "answer", { value: this.answer.bind(this), writable: true, configurable: true });
+  }
+
+  [REFUSE]() {
+    this.#received?.free();
+    this.#received = undefined;
   }
 
   async answer(answer, options) {

@@ -13,7 +13,7 @@ const offers = new WeakMap();
 
 /** @type {(room: Room, value?: unknown, options?: unknown) => Member[] | undefined} */
 export function usePresence(room, value, options) {
-  if (room && !room.presence) throw invalid('usePresence: expected a room of "paxoskv/webrtc"');
+  if (room && !room.presence) throw invalid("usePresence: expected a room or a cluster of tabs");
   const notify = useListener(Object(known("usePresence", options, ["onQuorum"])).onQuorum);
   const [, setFailure] = useState();
   useEffect(() => {

@@ -2,6 +2,8 @@
 
 import { useEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
 
+import { throwUncaught } from "../common/errors.js";
+import { sleep } from "../common/sleep.js";
 import { fingerprint, known, warnIfDifferent } from "./options.js";
 
 // By the cluster's name: components share one membership, since a second one would take another seat.
@@ -10,6 +12,8 @@ const memberships = new Map();
 const resignations = new WeakMap();
 // How long leaving waits for that, in milliseconds. Without a quorum it would be for ever.
 const RESIGN_TIMEOUT = 10_000;
+// The longest pause between attempts to join after the data was cleared, in milliseconds.
+const LONGEST_CLEARING = 5_000;
 
 export function useCluster(join, name, options) {
   let membership = memberships.get(name);
@@ -102,23 +106,29 @@ class Membership {
     };
   };
 
-  // Joins, and joins again where the page was left and is shown again.
+  // Joins, and joins again when the page is restored or the site's data was cleared.
   async #enter() {
     const stay = (this.#stay = {});
-    const { join, options } = this.joining;
+    const { join, options: given } = this.joining;
+    // Effects that depend on the cluster have to run again for a new member, so the hook does not use `rejoin` unasked.
+    const { onCleared, ...rest } = given?.rejoin ? {} : (given ?? {});
+    const options = onCleared ? rest : given;
     const isOver = () => this.#stay !== stay;
     try {
-      for (;;) {
-        const cluster = await join(this.#name, options);
+      for (let wasCleared = false; ; ) {
+        const attempt = () => join(this.#name, options);
+        const cluster = await (wasCleared ? whileClearing(attempt) : attempt());
         if (isOver()) return cluster.leave();
         this.#set({ cluster });
         // With a pass, `join` returns an HTTP client, which outlasts a visit to another page.
         if (!cluster.closed) return;
         const reason = await cluster.closed;
         if (isOver()) return;
-        if (reason.code !== "Closed") throw reason;
+        if (reason.code !== "Closed" && !reason.dataCleared) throw reason;
         this.#set(NOWHERE);
-        await new Promise((shown) => addEventListener("pageshow", shown, { once: true }));
+        wasCleared = reason.dataCleared;
+        if (wasCleared) Promise.resolve().then(onCleared).catch(throwUncaught);
+        else await new Promise((shown) => addEventListener("pageshow", shown, { once: true }));
         if (isOver()) return;
       }
     } catch (error) {
@@ -137,6 +147,18 @@ class Membership {
   #set(state) {
     this.#state = state;
     for (const reader of this.#readers) reader();
+  }
+}
+
+// Storage fails until the browser has finished clearing it.
+async function whileClearing(join) {
+  for (let pause = 50; ; pause *= 2) {
+    try {
+      return await join();
+    } catch (error) {
+      if (error?.code !== "Storage" || pause > LONGEST_CLEARING) throw error;
+      await sleep(pause);
+    }
   }
 }
 
@@ -183,9 +205,9 @@ function aborted(signal) {
   });
 }
 
-// React's error boundaries catch what is thrown while it renders. That this tab has left is no error.
+// React's error boundaries catch what is thrown while it renders. That this tab has left, or joins again, is no error.
 export function show(error, setState) {
-  if (error?.code !== "Closed") {
+  if (error?.code !== "Closed" && !error?.dataCleared) {
     setState(() => {
       throw error;
     });

@@ -8,14 +8,14 @@ import { randomHex } from "../browser/channel.js";
 import { DELETED, Database, result } from "../browser/database.js";
 import { onFreeze } from "../browser/page.js";
 import { clock } from "../common/clock.js";
-import { PaxosError, ignore } from "../common/errors.js";
+import { dataCleared, ignore } from "../common/errors.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 
 /** Opening fails while the browser is clearing. A check retries at this interval and for this long, in milliseconds. */
 const RETRY = 50;
 const TIMEOUT = 5_000;
 
-export const dataDeleted = () => new PaxosError("Storage", "storage failed: this site's data was deleted; join again");
+export const dataDeleted = () => dataCleared("storage failed: this site's data was deleted; join again");
 
 /** @param {IDBDatabase} database */
 const make = (database) => database.createObjectStore("meta").put(randomHex(16), "id");
@@ -36,6 +36,10 @@ export class SiteData {
     onAbort([tab.leaving], () => this.#database?.close());
     // A frozen page's connection would block a deletion.
     onFreeze((/** @type {boolean} */ isFrozen) => (isFrozen ? this.#database?.close() : this.check()), tab.leaving);
+  }
+
+  get id() {
+    return this.#id;
   }
 
   /** Reads the ID for the first time. If IndexedDB does not work, the seats report that. */

@@ -1,25 +1,30 @@
 // `join`: makes this tab a part of a cluster.
 
+import { randomHex } from "../browser/channel.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
+import { warnIfMixed } from "../common/mixed_entries.js";
 import { read, text } from "../common/options.js";
+import { Membership } from "../common/rejoin.js";
 import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
-import { Cluster } from "../member/cluster.js";
+import { Cluster, tabOf } from "../member/cluster.js";
 import { warnAboutJoin } from "../member/join_warnings.js";
 import { load, loadOnce, loadWithin } from "../member/load.js";
 import { OPTIONS } from "../member/plan.js";
 import { start } from "../member/start.js";
 import { joinFreeSeat } from "./free_seat.js";
 import { makePlan } from "./plan.js";
+import { fullHandleOf } from "./rejoin.js";
+import { TabCluster } from "./tab_cluster.js";
 
 /** The function `join` of one build: of its bindings, whose WebAssembly is at the address that `locate` returns. */
 export function joinWith(imported, locate, loadMissingBuild) {
   const loadImported = loadOnce(() => load(imported, locate));
   return (name, given) => join(name, given, warnAboutJoin);
 
-  async function join(name, given, warn, hasChosenSeat = false) {
+  async function join(name, given, warn, hasChosenSeat = false, memberId = randomHex(16)) {
     // A ticket has the name.
     if (typeof name === "object" && name?.ticket !== undefined) {
       warnAllIgnored(given, "join({ ticket }) takes all options in its first argument");
@@ -36,8 +41,18 @@ export function joinWith(imported, locate, loadMissingBuild) {
       throw invalid('options.ticket: this is the ticket of a room; import "paxoskv/webrtc" instead');
     }
     const isFree = given?.seat === "free";
-    const options = read("join", isFree ? { ...given, seat: [] } : given, OPTIONS);
+    const options = read("join", isFree ? { ...given, seat: [] } : given, `${OPTIONS} rejoin onCleared`);
     text(name, "name");
+    if (options.onCleared && !options.rejoin) throw invalid("options.onCleared: needs rejoin: true");
+    if (options.rejoin) {
+      const plain = { ...given, rejoin: undefined, onCleared: undefined };
+      const once = async (limits, report) => {
+        const cluster = await join(name, { ...plain, ...limits }, report, false, memberId);
+        return { cluster, leaving: tabOf(cluster).leaving, dataId: tabOf(cluster).siteData?.id };
+      };
+      const again = (signal) => once({ signal, timeout: undefined }, ignore);
+      return fullHandleOf(new Membership(await once({}, warn), again, options));
+    }
     const begin = () => loadMissingBuild?.(imported, options) ?? loadImported();
     const late = () => new PaxosError("Timeout", "timed out while joining: increase options.timeout");
     return clock.within(options.timeout, late, async (timeout) => {
@@ -50,7 +65,9 @@ export function joinWith(imported, locate, loadMissingBuild) {
         const joinWith = (more) => join(name, { ...given, ...more, signal }, ignore, true);
         return joinFreeSeat(joinWith, plan, signal, options.timeout);
       }
-      return new Cluster(await unlessAborted(start(plan, signals), ...signals));
+      const tab = await unlessAborted(start(plan, signals), ...signals);
+      if (plan.tabs) warnIfMixed(name, `paxoskv-lite/${name}/presence/`);
+      return plan.tabs && !plan.dials ? new TabCluster(tab, memberId) : new Cluster(tab);
     });
   }
 }

@@ -1,8 +1,12 @@
 import type { ErrorCode } from "./errors.js";
+import type { Presence } from "./presence.js";
 import type { Resets } from "./reset.js";
+import type { Handler, LeaderCallOptions, ServeOptions } from "./serve.js";
 import type { Status } from "./status.js";
 
 export type { ErrorCode };
+export type { ListedMember, Member, Presence } from "./presence.js";
+export type { Handler, LeaderCallOptions, Leading, ServeOptions } from "./serve.js";
 export type { SeatState, SeatStatus, Status } from "./status.js";
 
 /** A key: any value that can be put; most are strings. */
@@ -24,7 +28,7 @@ export type Disposes = SymbolConstructor extends { readonly asyncDispose: infer 
 
 /**
  * The reason of this package's rejected promises, with two exceptions: an aborted call is rejected with its signal's reason,
- * and `lock` and `update` with an error that their function threw.
+ * and `lock`, `update` and `election.call` with an error that the application's function threw.
  */
 export class PaxosError extends Error {
   private constructor();
@@ -35,6 +39,10 @@ export class PaxosError extends Error {
   readonly status?: number | undefined;
   /** Only from such a client. A member's write may have taken effect although this is absent. */
   readonly outcomeUnknown?: boolean;
+  /** Set on a `Timeout` of `election.call` if the leader went away before it answered. The request may have run. */
+  readonly leaderLost?: boolean;
+  /** Set on a `Storage` error if the member has left because the site's data was cleared. */
+  readonly dataCleared?: boolean;
 }
 
 /** For calls that take time. */
@@ -130,8 +138,8 @@ export interface SessionOptions extends TimedOptions {
 }
 
 /**
- * For `lock`, `campaign` and `register`. With `ttl`, they open a TTL session that ends on release. A leader with `ttl`
- * or `session` cannot answer `election.call`.
+ * For `lock`, `campaign` and `register`. With `ttl`, they open a TTL session that ends on release. A leader with a TTL
+ * answers `election.call` only through `serve`, and one that shares a session without a TTL cannot answer it.
  */
 export interface HoldOptions extends SessionOptions {
   /**
@@ -352,9 +360,16 @@ export interface Election<T = unknown> {
   /**
    * Asks whoever is in office, and waits for a leader where there is none. Resolves to the answer, with the leader's fencing token.
    * Where a leader has not taken the request, the next one gets it. Where it may have and is lost, the call is rejected with
-   * `Timeout`, and the request is not sent again.
+   * `Timeout` and `leaderLost`, unless it has `retry`. The error of a handler of `serve` arrives as a plain `Error` with
+   * the same `name`, `message` and `code`.
    */
-  call<A = unknown>(request: unknown, options?: TimedOptions): Promise<Found<A>>;
+  call<A = unknown>(request: unknown, options?: LeaderCallOptions): Promise<Found<A>>;
+  /**
+   * Campaigns, answers calls with `handler` while this member leads, and campaigns again when it has lost. If this
+   * object has a `campaign` of its own, that is used first. It runs until the member leaves, or the returned function
+   * is called, which resigns from a leadership that `serve` has won.
+   */
+  serve<R = unknown>(handler: Handler<R>, options?: ServeOptions<T>): () => void;
   /** The leader's value, now and as it changes. */
   observe(options?: QuorumOptions): Iteration<State<T>>;
   /** Resigns from the office that this object has won; resolves when that is decided. */
@@ -502,6 +517,14 @@ export interface Cluster extends Disposes {
    * Each message reaches one loop. For several readers, use `subscribe` from `"paxoskv/messages"`.
    */
   messages<T = unknown>(options?: CallOptions & { endWithSession?: boolean | undefined }): Iteration<Message<T>>;
+  /** The members that have set a value. This and `broadcast` are `Unsupported` except among tabs and in rooms. */
+  readonly presence: Presence;
+  /**
+   * Sends a message to every other member that is registered: by `presence.set`, or shortly after it first calls
+   * `messages`. Resolves to the number that confirmed it within `timeout`, which among tabs is 5 s unless set. It
+   * delivers as `send` does: at most once, and in any order unless each call is awaited.
+   */
+  broadcast(value: unknown, options?: TimedOptions): Promise<number>;
 
   /**
    * Takes a store out of its seat for good, since it is lost. The next node in the seat gets it, with a store of its own, or the

@@ -98,6 +98,13 @@ export interface JoinOptions extends CallOptions {
   quota?: number | undefined;
   /** Makes open watches throw `Closed` after `leave()`, so that the code after their loops does not run. */
   throwOnLeave?: boolean | undefined;
+  /**
+   * Joins again, behind the same handle, when Back restores the page or the site's data was cleared. Locks, leaderships
+   * and sessions are lost. Watches, `serve`, presence, reads and waits for a lock go on, and a pending write fails.
+   */
+  rejoin?: boolean | undefined;
+  /** Called when the site's data was cleared. It needs `rejoin`, except in `useCluster`. Fencing tokens restart. */
+  onCleared?: (() => unknown) | undefined;
 }
 
 /** A way to reach others. */

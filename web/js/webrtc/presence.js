@@ -16,9 +16,9 @@ import { BUCKET, Registration } from "./registration.js";
 
 /** @import { Cluster } from "../member/cluster.js" */
 /** @import { Tab } from "../member/tab.js" */
-/** @import { Member } from "../webrtc.js" */
+/** @import { ListedMember } from "../webrtc.js" */
 /** @typedef {{ timeout: number, signal?: AbortSignal }} Limits */
-/** @typedef {{ isWanted(member: { value: unknown }): boolean, show(members: Members): Member[] }} View */
+/** @typedef {{ isWanted(member: { value: unknown }): boolean, show(members: Members): ListedMember<any>[] }} View */
 
 /** The errors of a send that concern only its recipient. */
 const MISSED = ["LeaseEnded", "Timeout", "Overloaded"];
@@ -67,7 +67,7 @@ export async function broadcast(cluster, value, options) {
   const end = performance.now() + timeout;
   const others = (await current(tabOf(cluster), RECIPIENTS, { timeout, signal })).filter(({ isSelf }) => !isSelf);
   const limits = { timeout: Math.max(end - performance.now(), 0), signal };
-  /** @param {Member} member */
+  /** @param {ListedMember<any>} member */
   const reaches = ({ id }) =>
     cluster.send(id, copy, limits).then(
       () => true,
@@ -83,7 +83,7 @@ function within(tab, { timeout, signal }, work) {
   return clock.within(timeout, () => tab.timedOut(), run).catch(tab.fail);
 }
 
-/** @type {(tab: Tab, view: View, limits: Limits) => Promise<Member[]>} */
+/** @type {(tab: Tab, view: View, limits: Limits) => Promise<ListedMember<any>[]>} */
 function current(tab, view, limits) {
   const first = async (/** @type {AbortSignal} */ signal) => {
     for await (const members of lists(tab, view, signal)) return members;

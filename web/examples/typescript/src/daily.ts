@@ -2,7 +2,7 @@
 
 import { join } from "paxoskv";
 
-const cluster = await join("app");
+const cluster = await join("app", { rejoin: true });
 const DAY = 24 * 60 * 60 * 1000;
 run();
 

@@ -1,34 +1,26 @@
 // The code of docs/recipes/tabs.md: first the page's, then that of its worker.
 
-import { PaxosError, join } from "paxoskv";
+import { join } from "paxoskv";
 
-const election = (await join("app")).election("notes");
-serve().catch((error) => error.code === "Closed" || reportError(error));
+const election = (await join("app", { rejoin: true })).election("notes");
+
+let ask = (_note = "") => Promise.resolve();
+election.serve((note) => ask(String(note)), {
+  onLead({ signal }) {
+    const worker = new Worker(new URL("notes-worker.js", import.meta.url), { type: "module" });
+    signal.onabort = () => worker.terminate();
+    ask = (note) => {
+      worker.postMessage(note);
+      return new Promise((done) => (worker.onmessage = ({ data }) => done(data)));
+    };
+  },
+});
 
 /** Adds a note unless `text` is empty, and returns all notes. */
 export async function notes(text = "") {
   const note = text && JSON.stringify({ id: crypto.randomUUID(), text });
-  for (;;) {
-    try {
-      return (await election.call(note)).value;
-    } catch (error) {
-      // The leader died and may have written the note. The next leader detects duplicates by ID.
-      if (!(error instanceof PaxosError && error.code === "Timeout")) throw error;
-    }
-  }
-}
-
-async function serve() {
-  for (;;) {
-    const office = await election.campaign(null);
-    const worker = new Worker(new URL("notes-worker.js", import.meta.url), { type: "module" });
-    for await (const request of office.messages()) {
-      worker.postMessage(request.data);
-      const answer = await new Promise((done) => (worker.onmessage = ({ data }) => done(data)));
-      await request.answer(answer).catch(console.error); // the reply may exceed the size limit
-    }
-    worker.terminate();
-  }
+  // A leader that dies may have written the note. The next leader detects duplicates by ID.
+  return (await election.call(note, { retry: true })).value;
 }
 
 // notes-worker.js

@@ -2,7 +2,7 @@
 
 import { join } from "paxoskv";
 
-const cluster = await join("app");
+const cluster = await join("app", { rejoin: true });
 
 /** Returns a number that no other tab gets. */
 export async function nextNumber() {

@@ -2,7 +2,7 @@
 
 import { join } from "paxoskv";
 
-const election = (await join("app")).election("player");
+const election = (await join("app", { rejoin: true })).election("player");
 
 addEventListener("focus", async () => {
   const { signal } = await election.campaign(null, { steal: true });

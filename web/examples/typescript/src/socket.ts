@@ -2,9 +2,7 @@
 
 import { PaxosError, join } from "paxoskv";
 
-let cluster = await join("app");
-let hidden;
-addEventListener("pagehide", () => (hidden = cluster));
+const cluster = await join("app", { rejoin: true });
 const news = new BroadcastChannel("news");
 news.onmessage = ({ data }) => document.body.append(data);
 
@@ -26,12 +24,7 @@ for (;;) {
     });
   } catch (error) {
     if (!(error instanceof PaxosError)) throw error;
-    if (error.code === "Closed" && cluster !== hidden) break; // your own leave()
-    if (error.code !== "LeaseEnded") {
-      console.warn(error); // the browser may have deleted the site's data
-      await cluster.leave();
-      cluster = await join("app");
-    }
+    if (error.code === "Closed") break; // your own leave()
   }
   await new Promise((done) => setTimeout(done, 1000)); // the server may be down
 }

@@ -2,25 +2,19 @@
 
 import { join } from "paxoskv";
 
-const cluster = await join("app");
+const cluster = await join("app", { rejoin: true });
 const election = cluster.election("token");
-serve().catch((error) => error.code === "Closed" || reportError(error));
+
+let last = { token: "", expires: 0 };
+election.serve(async () => {
+  if (last.expires < Date.now()) last = await refresh();
+  return last.token;
+}, { onLead: () => (last.expires = 0) });
 
 /** Returns a valid token from the leader. */
 export async function token() {
-  const { value } = await election.call("token");
+  const { value } = await election.call("token", { retry: true });
   return value;
-}
-
-async function serve() {
-  for (;;) {
-    const office = await election.campaign(null);
-    let last;
-    for await (const request of office.messages()) {
-      if (!last || last.expires < Date.now()) last = await refresh().catch(() => null);
-      await request.answer(last?.token ?? null); // null if the refresh failed
-    }
-  }
 }
 
 async function refresh() {

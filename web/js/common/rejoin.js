@@ -1,0 +1,185 @@
+// The option `rejoin`: a series of members of one cluster, each of which replaces the one before.
+
+import { DISPOSE } from "./dispose.js";
+import { PaxosError, closed, ignore, messageOf, throwUncaught } from "./errors.js";
+import { sleep } from "./sleep.js";
+import { Changes, firstAborted, unlessAborted } from "./waiting.js";
+import { warn } from "./warn.js";
+
+/** @import { Cluster, Iteration } from "../types/cluster.js" */
+/** @typedef {{ cluster: Cluster, leaving: AbortSignal, dataId: string | undefined }} Member */
+/** @typedef {{ timeout?: number | undefined, signal?: AbortSignal | undefined }} Limits */
+/** @typedef {{ onCleared?: (() => unknown) | undefined, throwOnLeave?: boolean | undefined }} Options */
+
+/** The first and the longest pause after a failure to join, in milliseconds. */
+const [FIRST_PAUSE, LONGEST_PAUSE] = [50, 5_000];
+
+/** @type {IteratorReturnResult<undefined>} */
+const DONE = { done: true, value: undefined };
+
+export class Membership {
+  /** @type {Member} The latest, which may have left. */
+  member;
+  #options;
+  #changes = new Changes();
+  #over = new AbortController();
+  /** Aborted when no member will follow. */
+  over = this.#over.signal;
+  #hasQuit = false;
+  /** @type {Promise<unknown> | undefined} Pending from when the page is left until it is restored. */
+  #shown;
+
+  /**
+   * @param {Member} member
+   * @param {(signal: AbortSignal) => Promise<Member>} join
+   * @param {Options} options
+   */
+  constructor(member, join, options) {
+    this.member = member;
+    this.#options = options;
+    const hide = () => (this.#shown = new Promise((shown) => addEventListener("pageshow", shown, { once: true })));
+    if (globalThis.window) addEventListener("pagehide", hide, { capture: true, signal: this.over });
+    /** @type {Promise<import("../types/cluster.js").PaxosError>} */
+    this.closed = this.#run(join);
+  }
+
+  /** @param {(signal: AbortSignal) => Promise<Member>} join */
+  async #run(join) {
+    try {
+      for (;;) {
+        const { cluster, leaving, dataId } = this.member;
+        const reason = await cluster.closed;
+        if (!this.#hasSuccessor(leaving)) throw reason;
+        if (reason.dataCleared) this.#reportClearing();
+        this.member = await this.#joinAgain(join);
+        if (this.over.aborted) await this.member.cluster.leave();
+        else if (!reason.dataCleared && dataId !== this.member.dataId) this.#reportClearing();
+        this.#changes.notify();
+      }
+    } catch (reason) {
+      this.#over.abort(reason);
+      return this.over.reason;
+    }
+  }
+
+  /** @param {(signal: AbortSignal) => Promise<Member>} join */
+  async #joinAgain(join) {
+    for (let pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
+      await unlessAborted(this.#shown, this.over);
+      try {
+        return await join(this.over);
+      } catch (error) {
+        // Storage fails while the browser is clearing it, and the page may have been left again.
+        if (!["Storage", "Closed"].includes(Object(error).code)) throw error;
+        if (pause === LONGEST_PAUSE) warn(`cannot join again, and will keep trying: ${messageOf(error)}`);
+        await sleep(pause, this.over);
+      }
+    }
+  }
+
+  #reportClearing() {
+    Promise.resolve().then(this.#options.onCleared).catch(throwUncaught);
+  }
+
+  /** @param {AbortSignal} leaving A member's. With any other reason than these, a new member would fail too. */
+  #hasSuccessor({ reason }) {
+    return !this.over.aborted && Boolean(reason?.dataCleared || reason?.code === "Closed");
+  }
+
+  async leave(/** @type {unknown} */ options) {
+    this.#hasQuit ||= !this.over.aborted;
+    this.#over.abort(closed());
+    await Reflect.apply(this.member.cluster.leave, undefined, [options]);
+    await this.closed;
+  }
+
+  /** @type {(...signals: (AbortSignal | undefined)[]) => Promise<unknown>} */
+  #rejoined(...signals) {
+    return this.#changes.until(() => !this.#hasSuccessor(this.member.leaving), this.over, ...signals);
+  }
+
+  /**
+   * Runs a call at the current member, or else at the next one.
+   *
+   * @template T
+   * @param {any} options The call's own, which the member checks.
+   * @param {(cluster: Cluster, options: any) => Promise<T>} run
+   * @param {() => boolean} mayRepeat Whether the call can start again after its member has left.
+   */
+  async call(options, run, mayRepeat = () => false) {
+    const { timeout, signal } = /** @type {Limits} */ (options ?? {});
+    const end = performance.now() + (timeout ?? Infinity);
+    const left = () => Math.max(end - performance.now(), 0);
+    for (let given = options; ; ) {
+      if (this.#hasSuccessor(this.member.leaving)) {
+        const [late, done] = [new AbortController(), new AbortController()];
+        const timeOut = () => late.abort(new PaxosError("Timeout", "timed out while joining again"));
+        sleep(left(), done.signal).then(timeOut, ignore);
+        await this.#rejoined(signal, late.signal).finally(() => done.abort());
+        if (end < Infinity) given = { ...options, timeout: left() };
+      }
+      const { cluster, leaving } = this.member;
+      try {
+        return await run(cluster, given);
+      } catch (error) {
+        if (!this.#hasSuccessor(leaving) || !(error instanceof PaxosError) || !mayRepeat()) throw error;
+      }
+    }
+  }
+
+  /** @type {(start: (cluster: Cluster) => void, signal: AbortSignal) => Promise<void>} For each later member. */
+  async follow(start, signal) {
+    for (let { leaving } = this.member; ; { leaving } = this.member) {
+      await firstAborted(leaving, signal);
+      await this.#changes.until(() => this.member.leaving !== leaving, this.over, signal).catch(ignore);
+      if (this.over.aborted || signal.aborted) return;
+      start(this.member.cluster);
+    }
+  }
+
+  /**
+   * A stream that continues at each new member.
+   *
+   * @template T
+   * @param {Limits | undefined} options
+   * @param {(member: Member) => Iteration<T>} open
+   * @param {(item: T, member: Member) => boolean} isNews
+   * @returns {Iteration<T>}
+   */
+  stream(options, open, isNews = () => true) {
+    const ended = new AbortController();
+    // A stream that starts after `leave` fails, or a loop that restarts it would spin.
+    const endsQuietly = !this.#hasQuit && !this.#options.throwOnLeave;
+    let { member } = this;
+    let items = this.#hasSuccessor(member.leaving) ? undefined : open(member);
+    /** @returns {Promise<IteratorResult<T, undefined>>} */
+    const take = async () => {
+      while (!ended.signal.aborted) {
+        try {
+          if (!items) await this.#rejoined(options?.signal, ended.signal);
+          items ??= open((member = this.member));
+          const item = await items.next();
+          if (item.done ? !this.#hasSuccessor(member.leaving) : isNews(item.value, member)) return item;
+          if (item.done) items = undefined;
+        } catch (error) {
+          if (ended.signal.aborted || (this.#hasQuit && endsQuietly)) break;
+          if (!items || options?.signal?.aborted || !this.#hasSuccessor(member.leaving)) {
+            ended.abort();
+            throw error;
+          }
+          items = undefined;
+        }
+      }
+      return DONE;
+    };
+    /** @type {Promise<unknown>} */
+    let last = Promise.resolve();
+    const stream = {
+      next: () => (last = last.then(take, take)),
+      return: async () => (ended.abort(), await items?.return(), DONE),
+      [DISPOSE]: async () => void (await stream.return()),
+      [Symbol.asyncIterator]: () => stream,
+    };
+    return /** @type {Iteration<T>} */ (stream);
+  }
+}

@@ -1,0 +1,169 @@
+// `presence` and `broadcast` among the tabs of one browser, for lite and the full builds.
+//
+// A member holds a Web Lock whose name has its address and its value. So nothing is written to disk, a busy tab delays
+// no list, and the browser removes a tab that crashes. A channel tells watchers of new locks.
+
+import { PaxosError, ignore } from "./errors.js";
+import { pack, unpack } from "./presence_values.js";
+import { anySignal } from "./signals.js";
+import { firstAborted, onAbort, unlessAborted } from "./waiting.js";
+
+/** @import { Iteration } from "../types/cluster.js" */
+/** @import { ListedMember, Presence } from "../types/presence.js" */
+/** @typedef {{ id: string, ended?: Promise<void>, isClosed?: () => boolean }} Address The member's own session. */
+/** @typedef {{ lock: string, memberId: string, sequence: number, id: string, value: unknown }} Entry */
+
+/**
+ * @typedef {object} Host An entry's member.
+ * @property {string} scope Names the cluster.
+ * @property {string} memberId
+ * @property {AbortSignal} leaving
+ * @property {() => Promise<Address>} address
+ * @property {<T>(options: unknown, work: (signal: AbortSignal) => Promise<T>) => Promise<T>} call
+ * @property {<T>(options: unknown, items: (signal: AbortSignal) => AsyncGenerator<T>) => Iteration<T>} iterate
+ */
+
+/** The longest value, in characters of its JSON. Each query of the origin's Web Locks returns all values. */
+const MAX_VALUE = 65_536;
+
+/** How long `broadcast` waits for a busy tab unless it has a timeout, in milliseconds. */
+const CONFIRMATION = 5_000;
+
+/** The errors of a send that concern only its recipient. */
+const MISSED = ["LeaseEnded", "Timeout", "Overloaded"];
+
+export class TabPresence {
+  #host;
+  #prefix;
+  /** @type {unknown} */
+  #value = pack(undefined);
+  #sequence = 0;
+  /** @type {Address | undefined} Set while the member is registered. */
+  #address;
+  #release = ignore;
+  #isFrozen = false;
+  /** @type {Promise<void> | undefined} The next update of the lock, which all calls share until it begins. */
+  #next;
+  /** @type {Promise<void>} */
+  #last = Promise.resolve();
+
+  /** @type {Presence} What callers get. */
+  handle = {
+    set: async (value, options) => {
+      const packed = pack(value);
+      if (JSON.stringify(packed).length > MAX_VALUE) throw new PaxosError("TooLarge", "value: too large for presence");
+      await this.#host.call(options, (signal) => ((this.#value = packed), unlessAborted(this.#update(), signal)));
+    },
+    list: async (options) => this.#host.call(options, async () => this.#show(await this.#entries())),
+    watch: (options) => this.#host.iterate(options, (signal) => this.#lists(signal)),
+  };
+
+  /** @param {Host} host */
+  constructor(host) {
+    this.#host = host;
+    this.#prefix = `paxoskv-presence/${JSON.stringify(host.scope)}`;
+    for (const event of ["freeze", "resume"]) {
+      globalThis.document?.addEventListener(event, () => this.#freeze(event === "freeze"), { signal: host.leaving });
+    }
+    onAbort([host.leaving], () => this.#release());
+  }
+
+  /** Makes the member a recipient of broadcasts. */
+  register() {
+    if (!this.#address) this.#update().catch(ignore);
+  }
+
+  /**
+   * @param {(to: string, timeout: number) => Promise<void>} send
+   * @param {{ timeout?: number | undefined, signal?: AbortSignal | undefined }} options
+   */
+  async broadcast(send, { timeout = CONFIRMATION, signal }) {
+    const entries = await this.#host.call({ signal }, () => this.#entries());
+    /** @param {Entry} entry */
+    const reaches = ({ id }) =>
+      send(id, timeout).then(
+        () => true,
+        (error) => (MISSED.includes(error?.code) && !signal?.aborted ? false : Promise.reject(error)),
+      );
+    const others = entries.filter(({ memberId }) => memberId !== this.#host.memberId);
+    return (await Promise.all(others.map(reaches))).filter(Boolean).length;
+  }
+
+  /** @param {boolean} isFrozen */
+  #freeze(isFrozen) {
+    this.#isFrozen = isFrozen;
+    if (isFrozen) this.#release();
+    else if (this.#address) this.#update().catch(ignore);
+  }
+
+  #update() {
+    this.#next ??= this.#last.then(() => ((this.#next = undefined), this.#post()));
+    this.#last = this.#next.catch(ignore);
+    return this.#next;
+  }
+
+  /** Takes the new lock before it releases the old one, so that the member stays listed. */
+  async #post() {
+    const { address: open, memberId, leaving } = this.#host;
+    const address = await open();
+    if (address.id !== this.#address?.id) address.ended?.then(() => this.#outlive(address));
+    this.#address = address;
+    const lock = this.#prefix + JSON.stringify([memberId, ++this.#sequence, address.id, this.#value]);
+    /** @type {() => void} */
+    const release = await new Promise((granted, failed) => {
+      navigator.locks.request(lock, () => new Promise((free) => granted(() => free(undefined)))).catch(failed);
+    });
+    this.#release();
+    this.#release = release;
+    if (leaving.aborted || this.#isFrozen) return release();
+    const channel = new BroadcastChannel(this.#prefix);
+    channel.postMessage(null);
+    channel.close();
+  }
+
+  /** @param {Address} address One that has ended. Closing it ends `messages`, so nobody would read a broadcast. */
+  #outlive(address) {
+    if (address.id !== this.#address?.id) return;
+    this.#release();
+    this.#address = undefined;
+    if (!address.isClosed?.() || unpack(this.#value) !== undefined) this.register();
+  }
+
+  /** @returns {Promise<Entry[]>} Each member's latest. Watchers hold these locks too for a moment, but shared. */
+  async #entries() {
+    const { held = [] } = await navigator.locks.query();
+    const entries = held.flatMap(({ name: lock = "", mode }) => {
+      if (mode === "shared" || !lock.startsWith(this.#prefix)) return [];
+      const [memberId, sequence, id, value] = JSON.parse(lock.slice(this.#prefix.length));
+      return { lock, memberId, sequence, id, value: unpack(value) };
+    });
+    entries.sort((one, other) => one.sequence - other.sequence);
+    return [...new Map(entries.map((entry) => [entry.memberId, entry])).values()];
+  }
+
+  /** @type {(entries: Entry[]) => ListedMember<any>[]} */
+  #show(entries) {
+    return entries
+      .filter(({ value }) => value !== undefined)
+      .map(({ id, memberId, value }) => ({ id, memberId, value, isSelf: memberId === this.#host.memberId }))
+      .sort((one, other) => (one.memberId < other.memberId ? -1 : 1));
+  }
+
+  /** @param {AbortSignal} over */
+  async *#lists(over) {
+    const channel = new BroadcastChannel(this.#prefix);
+    onAbort([over], () => channel.close());
+    for (let shown; !over.aborted; ) {
+      const changed = new AbortController();
+      const [signal, wake] = [anySignal(over, changed.signal), () => changed.abort()];
+      channel.onmessage = wake;
+      const entries = await this.#entries();
+      for (const { lock } of entries) navigator.locks.request(lock, { mode: "shared", signal }, wake).catch(ignore);
+      const members = this.#show(entries);
+      const version = JSON.stringify(members.map(({ id, value }) => [id, pack(value)]));
+      if (version !== shown) yield members;
+      shown = version;
+      await firstAborted(signal);
+    }
+  }
+}

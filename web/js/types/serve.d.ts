@@ -1,0 +1,28 @@
+import type { CallOptions, Held, Milliseconds, TimedOptions } from "./cluster.js";
+
+/** The leadership under which `serve` runs. Its `signal` is aborted whenever that ends, also by `release`. */
+export type Leading = Pick<Held, "fencingToken" | "signal" | "release">;
+
+/** Its result, or its error, is the answer to `election.call`. */
+export type Handler<R = any> = (request: R, leading: Leading) => unknown;
+
+/** For `serve`. `signal` stops it. */
+export interface ServeOptions<T = unknown> extends CallOptions {
+  /** The leader's value, as in `campaign`. `null` unless set. */
+  value?: T | undefined;
+  /** As in `campaign`. Only JavaScript members can call such a leader. */
+  ttl?: Milliseconds | undefined;
+  /** Handles requests at the same time. Otherwise each waits until the one before is answered. */
+  concurrent?: boolean | undefined;
+  /**
+   * Called each time this member becomes the leader. Requests wait until its result has resolved. An error is uncaught,
+   * and makes the member resign.
+   */
+  onLead?: ((leading: Leading) => unknown) | undefined;
+}
+
+/** For `election.call`. */
+export interface LeaderCallOptions extends TimedOptions {
+  /** Sends the request again if the leader goes away before it answers. It may then run more than once. */
+  retry?: boolean | undefined;
+}
