@@ -8,6 +8,7 @@ mod api;
 mod conformance;
 mod demo;
 mod devices;
+mod entries;
 mod http;
 mod lite;
 mod manual;

@@ -31,7 +31,7 @@ const TABS: &str = include_str!("../../../../docs/recipes/tabs.md");
 
 /// Runs the first block as a module, and gives the page what that exports. A second block is its worker's.
 #[track_caller]
-fn load(tab: &Tab, module: &str, blocks: &[&str]) {
+pub(crate) fn load(tab: &Tab, module: &str, blocks: &[&str]) {
     begin(tab, module, blocks);
     tab.run("Object.assign(window, await loaded)");
 }
@@ -136,7 +136,7 @@ fn a_name_is_taken_once(kind: Kind) {
 
 /// The sockets of the application's server, each with the query that it was opened with.
 #[allow(clippy::result_large_err, reason = "the callback's type is tungstenite's")]
-fn sockets() -> (u16, Receiver<(String, WebSocket<TcpStream>)>) {
+pub(crate) fn sockets() -> (u16, Receiver<(String, WebSocket<TcpStream>)>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     let (sender, sockets) = channel();

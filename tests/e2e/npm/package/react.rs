@@ -62,6 +62,28 @@ fn with_hooks(test: impl Fn(&Tab)) {
 }
 
 #[test]
+fn hooks_outlive_cleared_data() {
+    let browser = Browser::start(Kind::Chromium);
+    for entry in ["lite", "full"] {
+        let (tab, site) = crate::package::bundlers::tab_with(&browser, HOOKS);
+        tab.run(&format!(
+            "window.clearings = 0;
+             window.hook = () => {{
+                 window.cluster = useCluster({entry}.join, 'app', {{ onCleared: () => (clearings += 1) }});
+                 const [key, members] = [useKey(cluster, 'user'), usePresence(cluster, 'me')];
+                 const {{ held }} = useLeader(cluster, 'chair');
+                 return held && key && members?.length === 1 && (key.value ?? 'nobody');
+             }};
+             await settle(hook, 'nobody');
+             await cluster.put('user', 'anna');
+             await settle(hook, 'anna')"
+        ));
+        crate::manual::recipes::evict(Kind::Chromium, &tab, &site);
+        assert_eq!(tab.run("await settle(hook, 'nobody'); return clearings"), 1, "{entry}");
+    }
+}
+
+#[test]
 fn use_key_never_renders_the_previous_key() {
     with_hooks(|tab| {
         tab.run("await cluster.put('a', 1); await cluster.put('b', 2); await other.put('b', 3)");
