@@ -178,7 +178,8 @@ fn safety_argument_names_real_functions_and_rules() {
     let section = PAGE.split("\n## ").find(|section| section.starts_with("Safety argument")).unwrap();
     let claims =
         section.lines().map(|line| line.split(" | ").collect::<Vec<_>>()).filter(|cells| cells.len() == 4);
-    let claims: Vec<_> = claims.filter(|cells| cells[0][2..].parse::<u8>().is_ok()).collect();
+    let claims: Vec<_> =
+        claims.filter(|cells| cells[0].trim_start_matches("| ").parse::<u8>().is_ok()).collect();
     assert!(claims.len() > 10);
     for cells in claims {
         for link in cells[2].split(", ") {
