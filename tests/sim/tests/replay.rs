@@ -73,6 +73,8 @@ objects! {
     finish_minority_revision: FinishMinorityRevision, HOT_KEYS;
     stale_generations: StaleGenerations, LATE_ANSWERS;
     finish_ends: FinishEnds, LEASES;
+    flags_from_knowers: FlagsFromKnowers, LEASES;
+    match_requests: MatchRequests, LATE_ANSWERS;
     get_checks_flags: GetChecksFlags, LATE_ANSWERS;
     put_checks_flags: PutChecksFlags, CYCLES;
     flag_when_accepted: FlagWhenAccepted, LATE_ANSWERS;
@@ -84,6 +86,10 @@ objects! {
     keep_receipts: KeepReceipts, HOT_KEYS;
     receipts_leave_a_horizon: ReceiptsLeaveAHorizon, HOT_KEYS;
     retries_are_marked: RetriesAreMarked, HOT_KEYS;
+    inquiries_ask_all_seats: InquiriesAskAllSeats, HOT_KEYS;
+    inquiries_end_with_term: InquiriesEndWithTerm, HOT_KEYS;
+    catch_up_with_receipts: CatchUpWithReceipts, HOT_KEYS;
+    catch_up_with_horizons: CatchUpWithHorizons, HOT_KEYS;
     no_votes_after_an_end: NoVotesAfterAnEnd, HOT_KEYS;
     epochs_match: EpochsMatch, RESIZES;
     sealed_seats_are_silent: SealedSeatsAreSilent, RESIZES;
@@ -94,6 +100,7 @@ objects! {
     taken_over_is_no_vote: TakenOverIsNoVote, RESIZES;
     take_over_learned: TakeOverLearned, RESIZES;
     catch_up_with_ends: CatchUpWithEnds, FORGETTING;
+    compaction_needs_quorum: CompactionNeedsQuorum, FORGETTING;
     bound_seats_are_silent: BoundSeatsAreSilent, FORGETTING;
     persist_bound: PersistBound, FORGETTING;
     raise_to_floor: RaiseToFloor, FORGETTING;

@@ -51,6 +51,7 @@ impl<'a> Replay<'a> {
         let mut old = self.replies(write)?;
         let mut new = old.split_off(old.partition_point(|reply| reply.epoch <= before.voted_in));
         self.deliver_all(store, before, &old)?;
+        self.snapshot_at_seal(store, small(after.newest.0)?);
         let takes_over = after.voted_in > before.voted_in;
         if takes_over {
             new.extract_if(.., |reply| reply.omits_vote()).for_each(|_| self.coverage.omit(Omission::Reply));
@@ -69,7 +70,6 @@ impl<'a> Replay<'a> {
             replayed.frozen_in.push(replayed.state.epoch);
             self.coverage.count(Step::Freeze);
         }
-        self.snapshot_at_seal(store, small(after.newest.0)?);
         Ok(())
     }
 
@@ -111,9 +111,10 @@ impl<'a> Replay<'a> {
         })
     }
 
+    /// Leaves out the rest of this batch, which may hold what the store has taken over since it listed its state.
     fn snapshot_at_seal(&mut self, store: usize, epoch: u8) {
         let Replayed { state, sealed, .. } = &mut self.stores[store];
-        sealed.entry(epoch).or_insert(Snapshot { store, state: *state, time: self.now });
+        sealed.entry(epoch).or_insert(Snapshot { store, state: *state, time: self.now.saturating_sub(1) });
     }
 
     /// A store starts to vote. Its first reply, or else its row, must cover the states of a sealed quorum or a voter.

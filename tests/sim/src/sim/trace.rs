@@ -76,7 +76,7 @@ pub(crate) struct Standing {
     pub(crate) opening: Opening,
     pub(crate) knows_cluster: bool,
     pub(crate) voted_in: Epoch,
-    /// Whether it has learned the roster after that epoch.
+    /// Whether it has learned a later roster, which need not be the next.
     pub(crate) is_sealed: bool,
     pub(crate) is_frozen: bool,
     /// The latest epoch whose roster it has learned.
@@ -129,7 +129,7 @@ impl Trace {
             opening: disk.opening,
             knows_cluster: disk.cluster_id.is_some(),
             voted_in: disk.voted_in,
-            is_sealed: disk.is_sealed(disk.voted_in),
+            is_sealed: disk.newest_epoch() > disk.voted_in,
             is_frozen: disk.is_frozen(),
             newest: disk.newest_epoch(),
         };
