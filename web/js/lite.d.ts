@@ -112,6 +112,13 @@ export interface Cluster extends Disposes {
   call<A = unknown>(to: SessionLike, request: unknown, options?: TimedOptions): Promise<A>;
   /** The messages to this tab. Each reaches one loop: for several readers, use `"paxoskv/messages"`. */
   messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
+
+  /** Leaves: what this tab holds is free. A page that is left does this by itself. */
+  leave(): Promise<void>;
+}
+
+/** What `join` returns. */
+export interface TabCluster extends Cluster {
   /** The tabs that have set a value. */
   readonly presence: Presence;
   /**
@@ -120,9 +127,6 @@ export interface Cluster extends Disposes {
    * delivers as `send` does: at most once, and in any order unless each call is awaited.
    */
   broadcast(value: unknown, options?: TimedOptions): Promise<number>;
-
-  /** Leaves: what this tab holds is free. A page that is left does this by itself. */
-  leave(): Promise<void>;
 }
 
 /** Joins the tabs of this browser that go by that name. With `throwOnLeave`, `leave()` fails open loops. */
@@ -130,4 +134,4 @@ export function join(
   name: string,
   options?: TimedOptions &
     Pick<FullOptions, "throwOnLeave" | "rejoin" | "onCleared"> & { transport?: "tabs" | undefined },
-): Promise<Cluster>;
+): Promise<TabCluster>;

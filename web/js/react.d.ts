@@ -30,11 +30,11 @@ export function useCluster(
   name: string,
   options?: JoinOptions & { ticket?: string | undefined },
 ): Cluster | undefined;
-export function useCluster(
-  join: (name: string, options?: TimedOptions) => Promise<Lite>,
+export function useCluster<Joined extends Lite = Lite>(
+  join: (name: string, options?: TimedOptions) => Promise<Joined>,
   name: string,
   options?: Parameters<typeof joinLite>[1],
-): Lite | undefined;
+): Joined | undefined;
 
 /** The state of a key, now and as it changes; `undefined` until it is known. Keys are compared by their contents. */
 export function useKey<T = unknown>(

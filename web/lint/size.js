@@ -1,21 +1,17 @@
 // Checks the size of "paxoskv/lite" as a page downloads it: bundled, minified and gzipped.
+// It loads nothing on demand, because Rollup cannot put a dynamic import into a classic script or worker.
 
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
 import { buildSync } from "esbuild";
 
-/** In bytes, without the module that `rejoin` loads. */
-const LIMIT = 10_000;
+/** In bytes. */
+const LIMIT = 12_000;
 
 const entry = fileURLToPath(new URL("../js/lite.js", import.meta.url));
+const { outputFiles } = buildSync({ entryPoints: [entry], bundle: true, minify: true, format: "esm", write: false });
+const size = gzipSync(outputFiles[0].contents, { level: 9 }).length;
 
-/** @param {string[]} external */
-function measure(external) {
-  const options = { entryPoints: [entry], bundle: true, minify: true, format: "esm", write: false, external };
-  return gzipSync(buildSync(options).outputFiles[0].contents, { level: 9 }).length;
-}
-
-const [size, whole] = [measure(["*/rejoin_handle.js"]), measure([])];
-console.log(`paxoskv/lite: ${size} bytes, bundled and gzipped, and ${whole} with rejoin; ${LIMIT} are allowed`);
+console.log(`paxoskv/lite: ${size} bytes, bundled and gzipped; ${LIMIT} are allowed`);
 if (size > LIMIT) process.exitCode = 1;

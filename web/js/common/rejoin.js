@@ -65,6 +65,8 @@ export class Membership {
   /** @param {(signal: AbortSignal) => Promise<Member>} join */
   async #joinAgain(join) {
     for (let pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
+      // The member may have heard of `pagehide` before this object.
+      await sleep(0, this.over);
       await unlessAborted(this.#shown, this.over);
       try {
         return await join(this.over);

@@ -8,8 +8,6 @@ import { anySignal } from "./signals.js";
 /** @import { Presence } from "../types/presence.js" */
 /** @import { Member, Membership } from "./rejoin.js" */
 
-export { Membership } from "./rejoin.js";
-
 export const always = () => true;
 
 /**
@@ -73,9 +71,13 @@ export function handleOf(membership) {
     election: (name, options) => electionOf(membership, name, options),
     /** @type {(options?: Parameters<Cluster["messages"]>[0]) => unknown} */
     messages(options) {
-      const { cluster } = membership.member;
-      if (options?.endWithSession) return cluster.messages(options);
-      return membership.stream(options, (member) => member.cluster.messages(options));
+      let isFirst = true;
+      return membership.stream(options, ({ cluster }) => {
+        const messages = cluster.messages(options);
+        if (options?.endWithSession && !isFirst) messages.return();
+        isFirst = false;
+        return messages;
+      });
     },
     leave: (/** @type {unknown} */ options) => membership.leave(options),
     [DISPOSE]: () => membership.leave(undefined),

@@ -1,5 +1,6 @@
 // `election.serve`, and the caller's side of it. `types/serve.d.ts` documents both.
 
+import { checkOnRead } from "./checked_signal.js";
 import { PaxosError, ignore, invalid, messageOf, throwUncaught } from "./errors.js";
 import { anySignal } from "./signals.js";
 import { sleep } from "./sleep.js";
@@ -47,10 +48,15 @@ export class Server {
     this.#host = host;
   }
 
-  /** @param {Promise<Held>} campaign One of the application's own, which must not queue behind that of `serve`. */
+  /** @param {Promise<Held>} campaign The application's own, which must not queue behind that of `serve`. */
   adopt(campaign) {
-    this.#given = campaign;
-    this.#turn?.abort();
+    const use = () => {
+      this.#given = campaign;
+      this.#turn?.abort();
+    };
+    // An earlier one may lead, and this one may never win.
+    if (this.#given) campaign.then(use, ignore);
+    else use();
     return campaign;
   }
 
@@ -78,8 +84,10 @@ export class Server {
         if (!given && PERMANENT.includes(Object(error).code)) throw error;
         if (!given && !signal.aborted && !held?.signal.aborted) warn(`serve campaigns again: ${messageOf(error)}`);
       } finally {
+        // The application keeps its own leadership when it stops the serving, but not when that has failed.
+        const resigns = !given || !signal.aborted;
         turn.abort();
-        if (!given) held?.release().catch(ignore);
+        if (resigns) held?.release().catch(ignore);
       }
       if (!stopped.aborted && this.#given === given) this.#given = undefined;
       if (!this.#given) await earliest;
@@ -91,12 +99,15 @@ export class Server {
     if (signal.aborted) return;
     const [over, abandoned] = [new AbortController(), new AbortController()];
     const release = () => (over.abort(), held.release());
-    const leadership = { fencingToken: held.fencingToken, signal: anySignal(signal, over.signal), release };
+    // Reading `held.signal` looks at the clock, which a tab that was busy or asleep needs.
+    const checked = checkOnRead(anySignal(signal, over.signal), () => held.signal.aborted);
+    const leadership = { fencingToken: held.fencingToken, signal: checked, release };
     const start = async () => onLead?.(leadership);
     const fail = (/** @type {unknown} */ error) => leadership.signal.aborted || (throwUncaught(error), over.abort());
     try {
       await unlessAborted(start().catch(fail), leadership.signal);
       for await (const request of this.#host.requests(held, leadership.signal)) {
+        if (leadership.signal.aborted) return void request.answer({ [LOST]: true }).catch(ignore);
         const answered = answer(request, () => handler(request.data, leadership), abandoned.signal);
         if (!concurrent) await unlessAborted(answered, leadership.signal);
       }

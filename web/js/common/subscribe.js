@@ -36,18 +36,18 @@ class Loop {
   /** @param {Message} message It is refused once all listeners have failed, because any other may still answer. */
   #deliver(message) {
     let [called, failed] = [0, 0];
-    /** @param {unknown} error */
-    const fail = (error) => {
-      throwUncaught(error);
-      queueMicrotask(() => ++failed === called && Object(message)[REFUSE]?.());
-    };
+    const fail = () => queueMicrotask(() => ++failed === called && Object(message)[REFUSE]?.());
     for (const subscription of [...this.subscriptions]) {
       if (!this.subscriptions.has(subscription)) continue;
       called += 1;
       try {
-        Promise.resolve(subscription.listener.call(undefined, message)).catch(fail);
+        Promise.resolve(subscription.listener.call(undefined, message)).catch((error) => {
+          fail();
+          throw error;
+        });
       } catch (error) {
-        fail(error);
+        fail();
+        throwUncaught(error);
       }
     }
   }

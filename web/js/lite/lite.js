@@ -13,6 +13,8 @@ import { AMBIGUOUS, isAmbiguousNumber } from "../common/ambiguous_keys.js";
 import { PaxosError, invalid } from "../common/errors.js";
 import { bindMethods } from "../common/bound.js";
 import { warnIfMixed } from "../common/mixed_entries.js";
+import { Membership } from "../common/rejoin.js";
+import { handleOf } from "../common/rejoin_handle.js";
 import { Server, callLeader } from "../common/serve.js";
 import { TabPresence } from "../common/tab_presence.js";
 import { Store } from "./store.js";
@@ -33,11 +35,9 @@ export async function join(name, options) {
     throw new PaxosError("Refused", "no Web Locks or IndexedDB: use https or localhost, and a 2024+ browser");
   }
   const memberId = crypto.randomUUID();
-  if (!limits.rejoin) return (await joinOnce(name, scope, memberId, limits)).cluster;
-  // Only pages that use it download it.
-  const { Membership, handleOf } = await import("../common/rejoin_handle.js");
+  const member = await joinOnce(name, scope, memberId, limits);
   const again = (signal) => joinOnce(name, scope, memberId, { ...limits, signal, timeout: undefined });
-  return handleOf(new Membership(await joinOnce(name, scope, memberId, limits), again, limits));
+  return limits.rejoin ? handleOf(new Membership(member, again, limits)) : member.cluster;
 }
 
 async function joinOnce(name, scope, memberId, limits) {

@@ -368,7 +368,7 @@ class Election extends Handle {
     const requests = (held, signal) => requestsOf(cluster, name, held, signal);
     const ended = (held) => this.#offices.find((office) => office.held === held)?.ended ?? AbortSignal.abort();
     this.#server = new Server({ leaving: this.#tab.leaving, campaign, ended, requests });
-    bindMethods(this);
+    bindMethods(this, true);
   }
 
   campaign(value, options) {

@@ -4,7 +4,7 @@ import { useEffect, useState } from "react";
 
 import { invalid } from "../common/errors.js";
 import { fingerprint, known } from "./options.js";
-import { follow, show, useListener, useSubscription } from "./react.js";
+import { follow, isReplaced, show, useListener, useSubscription } from "./react.js";
 
 /** @import { Member, Room } from "../webrtc.js" */
 
@@ -17,7 +17,8 @@ export function usePresence(room, value, options) {
   const notify = useListener(Object(known("usePresence", options, ["onQuorum"])).onQuorum);
   const [, setFailure] = useState();
   useEffect(() => {
-    return room && value !== undefined ? offer(room, value, (error) => show(error, setFailure)) : undefined;
+    const fail = (/** @type {unknown} */ error) => isReplaced(room, error) || show(error, setFailure);
+    return room && value !== undefined ? offer(room, value, fail) : undefined;
   }, [room, fingerprint(value)]);
   /** @param {(members: Member[]) => void} setMembers */
   const watch = (setMembers) => follow(room.presence.watch({ onQuorum: notify }), setMembers);

@@ -8,6 +8,8 @@ import { fingerprint, known, warnIfDifferent } from "./options.js";
 
 // By the cluster's name: components share one membership, since a second one would take another seat.
 const memberships = new Map();
+// The clusters that `useCluster` has joined.
+const joined = new WeakSet();
 // By cluster: resolves once its unmounted leaders with a TTL have resigned. Leaving earlier would keep them in office.
 const resignations = new WeakMap();
 // How long leaving waits for that, in milliseconds. Without a quorum it would be for ever.
@@ -58,10 +60,16 @@ export function useSubscription(cluster, subscribe, dependencies) {
   useEffect(() => {
     if (!cluster) return undefined;
     // A function is an updater that throws: see `show`.
-    return source((state) => setLast(typeof state === "function" ? state : state && { source, state }));
+    return source((state) => {
+      if (typeof state !== "function") setLast(state && { source, state });
+      else if (!isReplaced(cluster, state.error)) setLast(state);
+    });
   }, [source]);
   return last?.source === source ? last.state : undefined;
 }
+
+// Whether an error only says that `useCluster` is about to replace the cluster.
+export const isReplaced = (cluster, error) => error?.dataCleared && joined.has(cluster);
 
 function useLatest(value) {
   const latest = useRef(value);
@@ -119,6 +127,7 @@ class Membership {
         const attempt = () => join(this.#name, options);
         const cluster = await (wasCleared ? whileClearing(attempt) : attempt());
         if (isOver()) return cluster.leave();
+        joined.add(cluster);
         this.#set({ cluster });
         // With a pass, `join` returns an HTTP client, which outlasts a visit to another page.
         if (!cluster.closed) return;
@@ -205,11 +214,12 @@ function aborted(signal) {
   });
 }
 
-// React's error boundaries catch what is thrown while it renders. That this tab has left, or joins again, is no error.
+// React's error boundaries catch what is thrown while it renders. That this tab has left is no error.
 export function show(error, setState) {
-  if (error?.code !== "Closed" && !error?.dataCleared) {
-    setState(() => {
+  if (error?.code !== "Closed") {
+    const fail = () => {
       throw error;
-    });
+    };
+    setState(Object.assign(fail, { error }));
   }
 }

@@ -31,7 +31,7 @@ export async function ordinaryStyles(join) {
   await update("count", (count) => count + 1);
   same([(await get("once")).value, (await next(watch("count"))).value], [1, 2]);
   same(await lock("job", async ({ release, signal }) => (await release(), signal.aborted)), false);
-  const { campaign, leader, resign } = election("chair");
+  const { campaign, leader, resign } = { ...election("chair") };
   const { messages } = await campaign("anna");
   const asked = other.election("chair").call(20);
   const { data, answer } = await next(messages());
@@ -71,6 +71,7 @@ export async function handlersAnswerOrFail(join) {
   // The application's own campaign is served, whichever comes first.
   leader.serve((request) => request);
   const held = await leader.campaign("mine");
+  same((await failure(leader.campaign("again", { timeout: 50 }))).code, "Timeout");
   same(await caller.call("echo"), { value: "echo", generation: held.fencingToken });
 }
 
@@ -112,6 +113,17 @@ export async function failingListenersRefuse(join, { subscribe, uncaught }) {
   same((await failure(caller.call(1))).code, "Refused");
   subscribe(held, ({ answer }) => pause().then(() => answer("the other listener")));
   same([(await caller.call(2)).value, uncaught.splice(0).length], ["the other listener", 2]);
+}
+
+export async function aFailedStartResigns(join, { uncaught }) {
+  const [first, second] = [(await join()).election("e"), (await join()).election("e")];
+  await first.campaign(null);
+  second.serve(() => "second");
+  const stop = first.serve(never, { onLead: () => JSON.parse("{") });
+  await until(() => uncaught.length > 0);
+  same((await second.call(0, { retry: true })).value, "second");
+  stop();
+  uncaught.length = 0;
 }
 
 export async function presenceAndBroadcast(join) {

@@ -9,30 +9,31 @@ const show = (text = "") => log.append(Object.assign(document.createElement("li"
 const cluster = await join("chat", { rejoin: true, onCleared: () => log.replaceChildren() });
 const server = cluster.election("server");
 
-let socket = { send(_line = "") {} };
-let login = { token: "", expires: 0 };
+let send = (_line = "") => {};
+let login = { token: "", expires: 0, signal: AbortSignal.abort() };
 
 async function validToken() {
   if (login.expires < Date.now()) {
-    const { token, lifetime } = await (await fetch("/token", { signal: AbortSignal.timeout(10_000) })).json();
-    login = { token, expires: Date.now() + lifetime * 1000 };
+    const signal = AbortSignal.any([login.signal, AbortSignal.timeout(10_000)]);
+    const { token, lifetime } = await (await fetch("/token", { signal })).json();
+    login = { ...login, token, expires: Date.now() + lifetime * 1000 };
   }
   return login.token;
 }
 
-server.serve((line) => (line === null ? validToken() : socket.send(String(line))), {
+server.serve((line) => (line === null ? validToken() : send(String(line))), {
   async onLead({ signal, release }) {
-    login = { token: "", expires: 0 };
+    login = { token: "", expires: 0, signal };
     const token = await validToken();
-    signal.throwIfAborted();
-    const own = (socket = new WebSocket(`wss://example.org/chat?token=${encodeURIComponent(token)}`));
-    signal.onabort = () => own.close();
-    own.onclose = release;
-    own.onmessage = ({ data }) => {
+    const socket = new WebSocket(`wss://example.org/chat?token=${encodeURIComponent(token)}`);
+    send = (line = "") => socket.send(line);
+    signal.onabort = () => socket.close();
+    socket.onclose = release;
+    socket.onmessage = ({ data }) => {
       show(data);
       return cluster.broadcast(data);
     };
-    await new Promise((open) => (own.onopen = open));
+    await new Promise((open) => (socket.onopen = open));
   },
 });
 

@@ -35,7 +35,7 @@ export function useValues(opened: rooms.Room, tabs: lite.Cluster, held: full.Hel
   useMessages<string>(room, ({ data }) => data.trim());
   // @ts-expect-error it is already open
   useRoom(opened, { vote: false });
-  // @ts-expect-error only rooms have presence
+  // @ts-expect-error presence needs the type `TabCluster`
   usePresence(tabs);
   // @ts-expect-error lite cannot watch a prefix
   usePrefix(tabs, "");

@@ -1,7 +1,7 @@
 // One tab of a browser leads, with "paxoskv/lite": by itself, and in a component.
 
 import { PaxosError, join } from "paxoskv/lite";
-import { useCluster, useKey, useLeader } from "paxoskv/react";
+import { useCluster, useKey, useLeader, usePresence } from "paxoskv/react";
 
 const cluster = await join("app");
 const { won } = await cluster.put("greeted", true, { expiresIn: 3_600_000 });
@@ -24,6 +24,7 @@ await cluster.election("player").campaign(null, { ttl: 1000 });
 export function Banner() {
   const cluster = useCluster(join, "app");
   const { held, leader } = useLeader(cluster, "chair", "anna");
+  usePresence(cluster, "anna")?.map(({ value }) => value.trim());
   const theme = useKey<string>(cluster, ["theme", "anna"], { onQuorum: console.log });
   return <p className={theme?.value ?? "light"}>{held ? "This tab leads" : `${leader?.value} leads`}</p>;
 }

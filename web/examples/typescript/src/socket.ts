@@ -3,10 +3,12 @@
 import { PaxosError, join } from "paxoskv";
 
 const cluster = await join("app", { rejoin: true });
+let isClosed = false;
+cluster.closed.then(() => (isClosed = true));
 const news = new BroadcastChannel("news");
 news.onmessage = ({ data }) => document.body.append(data);
 
-for (;;) {
+while (!isClosed) {
   try {
     // The first ID wins, and lasts exactly as long as the stored tokens.
     const { value: store } = await cluster.put("store-id", crypto.randomUUID());
@@ -24,7 +26,7 @@ for (;;) {
     });
   } catch (error) {
     if (!(error instanceof PaxosError)) throw error;
-    if (error.code === "Closed") break; // your own leave()
+    console.warn(error); // the lock was lost
   }
   await new Promise((done) => setTimeout(done, 1000)); // the server may be down
 }

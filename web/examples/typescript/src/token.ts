@@ -6,8 +6,12 @@ const cluster = await join("app", { rejoin: true });
 const election = cluster.election("token");
 
 let last = { token: "", expires: 0 };
-election.serve(async () => {
-  if (last.expires < Date.now()) last = await refresh();
+election.serve(async (_request, leading) => {
+  if (last.expires < Date.now()) {
+    const signal = AbortSignal.any([leading.signal, AbortSignal.timeout(10_000)]);
+    const { token, lifetime } = await (await fetch("/token", { signal })).json();
+    last = { token, expires: Date.now() + lifetime * 1000 };
+  }
   return last.token;
 }, { onLead: () => (last.expires = 0) });
 
@@ -15,11 +19,6 @@ election.serve(async () => {
 export async function token() {
   const { value } = await election.call("token", { retry: true });
   return value;
-}
-
-async function refresh() {
-  const { token, lifetime } = await (await fetch("/token")).json();
-  return { token, expires: Date.now() + lifetime * 1000 };
 }
 
 for await (const { from, data } of cluster.messages()) {
