@@ -52,6 +52,7 @@ function keyOf(key) {
 const watch = (tab, begin, options) =>
   withQuorum(tab, untilLeave(tab, tab.iterate(begin, options.signal, tab.unlessCleared)), options);
 
+/** @returns {never} */
 function refusePresence() {
   throw new PaxosError("Unsupported", "presence and broadcast need a room, or a cluster that has only tabs");
 }
