@@ -23,6 +23,8 @@ const FORWARD: &str = "
       stream.pipeline(outer, inner, outer, () => {});
     }).listen({ fd: 0 });";
 
+const PORT_ATTEMPTS: usize = 10;
+
 pub(super) struct Driver {
     port: u16,
     /// Dropped first, while the process group still exists.
@@ -70,7 +72,9 @@ impl Driver {
             Kind::Firefox => command.args(["--port", "0", "--websocket-port", "0", "--allow-system-access"]),
             Kind::WebKit => return Self::with_screen(command, files),
         };
-        let (process, port) = Process::start(command, port);
+        // Chromium's driver picks a free IPv6 port, and exits if that number is taken for IPv4.
+        let started = (0..PORT_ATTEMPTS).find_map(|_| Process::try_start(&mut command, port));
+        let (process, port) = started.expect("a driver that listens");
         Self { port, _reaper: Reaper::of(&process, files), process, _companion: None }
     }
 
@@ -97,7 +101,7 @@ impl Driver {
             port,
             _reaper: Reaper::of(&process, files),
             process,
-            _companion: Some(Process::spawn(forward)),
+            _companion: Some(Process::spawn(&mut forward)),
         }
     }
 
@@ -113,7 +117,7 @@ impl Driver {
         // The sandbox takes rights that a container may not have.
         command.env("WEBKIT_DISABLE_SANDBOX_THIS_IS_DANGEROUS", "1");
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).process_group(0);
-        let process = Process::spawn(command);
+        let process = Process::spawn(&mut command);
         let deadline = Instant::now() + PATIENCE;
         while TcpStream::connect(address).is_err() {
             assert!(Instant::now() < deadline, "WebKit's driver does not listen");
@@ -154,13 +158,18 @@ impl Process {
     /// Starts a program, and waits until it prints what is wanted.
     #[track_caller]
     pub fn start<T>(mut command: Command, wanted: impl Fn(&str) -> Option<T>) -> (Self, T) {
+        Self::try_start(&mut command, wanted).expect("a program ended before it was ready")
+    }
+
+    #[track_caller]
+    fn try_start<T>(command: &mut Command, wanted: impl Fn(&str) -> Option<T>) -> Option<(Self, T)> {
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).process_group(0);
         let mut process = Self::spawn(command);
         let mut lines = BufReader::new(process.0.stdout.take().unwrap()).lines().map_while(Result::ok);
         let found = lines.by_ref().find_map(|line| wanted(&line));
         // It needs a reader for as long as it writes.
         std::thread::spawn(move || lines.for_each(drop));
-        (process, found.expect("a program ended before it was ready"))
+        Some((process, found?))
     }
 
     /// Sends a signal to it and to all that it has started.
@@ -171,7 +180,7 @@ impl Process {
     }
 
     #[track_caller]
-    fn spawn(mut command: Command) -> Self {
+    fn spawn(command: &mut Command) -> Self {
         Self(command.spawn().unwrap_or_else(|e| panic!("{command:?}: {e}")))
     }
 }
