@@ -7,7 +7,7 @@ use paxoskv_core::paxos::QueryId;
 use paxoskv_core::wire::{Message, Op, TtlTimer, write_frame};
 use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, Roster, SessionId};
 
-use super::{SwapSteps, version};
+use super::{SwapSteps, sent_by, version};
 use crate::rules::{holds, needs};
 use paxoskv_support::stepped::{World, get};
 
@@ -62,8 +62,10 @@ fn an_observer_accepts_a_renewal_from_a_seat_that_it_has_left() {
     world.link_all(&[1, 2, 3, 4]);
     world.pass(1);
     world.arrives = Some(|_, _, message| !matches!(message, Message::Response { .. }));
-    let (call, win) = world.capture(4, renewal(), |message| matches!(message, Message::Response { .. }));
-    let home = Roster::empty(3).home(&SESSION.state_key()).get();
+    let (home, mut call) = (Roster::empty(3).home(&SESSION.state_key()).get(), None);
+    let sent = sent_by(&mut world, home, |world| call = Some(world.call(4, renewal(), None)));
+    let win = sent.into_iter().find(|message| matches!(message, Message::Response { .. }));
+    let (call, win) = call.zip(win).unwrap();
     world.frame(home, 4, write_frame(&[Message::Isolated {}]));
     assert_eq!((world.hedged(), world.outcome(call)), (1, None));
     world.arrives = None;
