@@ -2,7 +2,7 @@
 
 use crate::types::SessionState;
 
-/// Who tracks the state of a value's lease.
+/// Where the state of a session's lease is kept.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
     /// A session without a TTL, whose state the replica tracks.
