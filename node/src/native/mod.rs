@@ -1,6 +1,7 @@
 //! Native nodes: their builder, and what starts, runs and stops them.
 
 mod addresses;
+mod attempt;
 pub(crate) mod budget;
 #[cfg(feature = "disk")]
 mod copied;

@@ -26,14 +26,16 @@ use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::timeout;
+use tracing::Instrument;
 #[cfg(feature = "disk")]
 use tracing::info;
 
+use super::attempt::Attempt;
 use super::budget::Budget;
 use super::links::{Known, Libp2pTransport, Links, TlsFailures};
 use super::loading::Loader;
 use super::problems;
-use super::shutdown::{LeaveOnDrop, Resources};
+use super::shutdown::Resources;
 use super::start_error::StartError;
 #[cfg(feature = "disk")]
 use crate::storage::{Aside, LogStorage};
@@ -121,7 +123,9 @@ impl Serving {
         // Merge the others last, so that their fallback handles unknown paths.
         match self {
             Self::Nothing => (None, None),
-            Self::Own(listener) => (Some(tokio::spawn(server.serve(listener, links.merge(others)))), None),
+            Self::Own(listener) => {
+                (Some(tokio::spawn(server.serve(listener, links.merge(others)).in_current_span())), None)
+            }
             Self::Shared(Some(_)) => (None, Some(links.merge(others))),
             Self::Shared(None) => (None, Some(others)),
         }
@@ -223,12 +227,12 @@ impl NativeNode {
     }
 
     /// Waits until the driver has loaded and checked the store, after which it publishes a status.
-    pub(crate) async fn opened(self) -> Result<Self, StartError> {
-        let mut unclaimed = LeaveOnDrop(Some(self.cluster.clone()));
+    pub(super) async fn opened(self, attempt: &Attempt) -> Result<Self, StartError> {
+        let unclaimed = attempt.guard(&self);
         if self.cluster.statuses().next().await.is_none() {
             self.ended().await?;
         }
-        unclaimed.0 = None;
+        unclaimed.disarm();
         Ok(self)
     }
 
@@ -357,6 +361,7 @@ fn spawn_until_freed(
     free: impl Future<Output = ()> + Send + 'static,
 ) -> watch::Receiver<Option<Result<(), Error>>> {
     let (ended, end) = watch::channel(None);
+    let free = free.in_current_span();
     tokio::spawn(async move {
         let result = tokio::spawn(run).await.unwrap_or(Err(Error::Closed));
         free.await;
@@ -376,7 +381,7 @@ pub(super) fn monitor_seat(
     tasks.spawn(problems::report(cluster.clone(), tls.clone(), is_full));
     #[cfg(feature = "disk")]
     if let Some(folder) = _folder {
-        tasks.spawn(super::copied::mark_once_found(cluster.clone(), folder.to_owned()));
+        tasks.spawn(super::copied::mark_once_found(cluster.clone(), folder.to_owned()).in_current_span());
     }
     tasks
 }
@@ -450,13 +455,13 @@ impl Kept {
 
     /// Opens the store in a directory, on a blocking thread because it reads the disk.
     #[cfg(feature = "disk")]
-    pub(crate) async fn folder(path: PathBuf) -> Result<Self, StorageError> {
-        let opened = tokio::task::spawn_blocking(move || {
+    pub(super) async fn folder(path: PathBuf, attempt: &Attempt) -> Result<Self, StorageError> {
+        let opened = attempt.blocking(move || {
             super::copied::check(&path)?;
             let storage = LogStorage::open(&path)?;
             Ok(Self::Folder(storage, path))
         });
-        opened.await.unwrap_or_else(|e| Err(StorageError::Failed(format!("opening the store failed: {e}"))))
+        opened.await.unwrap_or_else(|| Err(StorageError::Failed("opening the store has panicked".into())))
     }
 
     /// A flag that is set while the store's disk is full.

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use paxoskv_core::{Cluster, Error};
-use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 use tracing::warn;
@@ -71,16 +70,5 @@ async fn set_aside(folder: PathBuf) {
         Ok(Ok(())) => tracing::info!("moved this node's store to {place}/taken-out"),
         Ok(Err(error)) => warn!("{error}"),
         Err(_) => {}
-    }
-}
-
-/// Stops a node whose start was cancelled, so that nobody has its handle.
-pub(crate) struct LeaveOnDrop(pub(crate) Option<Cluster>);
-
-impl Drop for LeaveOnDrop {
-    fn drop(&mut self) {
-        if let (Some(node), Ok(runtime)) = (self.0.take(), Handle::try_current()) {
-            runtime.spawn(async move { node.leave().await });
-        }
     }
 }

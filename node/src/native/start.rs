@@ -7,10 +7,12 @@ use paxoskv_core::storage::Capacity;
 use paxoskv_core::{Cluster, Error, Seat, Storage};
 use paxoskv_links::LinkSettings;
 use paxoskv_transport_ws::{Tls, WsConfig};
+use tracing::Instrument;
 
 #[cfg(feature = "libp2p")]
 use super::addresses::default_multiaddr;
 use super::addresses::{bind, default_address, default_to_tls, loopback_seats};
+use super::attempt::Attempt;
 use super::budget::{Budget, Uses};
 #[cfg(feature = "disk")]
 use super::folder::data_folder;
@@ -31,19 +33,30 @@ impl NativeBuilder {
     /// The node runs until it [leaves](NativeNode::leave) or its storage fails (see [`NativeNode::stopped`]). Dropping
     /// the handle does not stop it.
     ///
+    /// Dropping this future cancels the start. The next start of the same cluster and seat in this process waits until
+    /// the port and the directory are free again.
+    ///
     /// # Errors
     /// Returns a [`StartError`] if the configuration is invalid, or the listen address or data directory cannot be
     /// used. That includes a directory that is damaged, or belongs to another seat or cluster. Unreachable peers are
     /// not an error, because they may start later.
     pub async fn start(self) -> Result<NativeNode, StartError> {
         if self.peers.is_some() {
-            return Box::pin(self.start_instance()).await;
+            let attempt = Attempt::of(&self);
+            attempt.wait_for_cancelled().await;
+            return Box::pin(self.start_instance(&attempt)).instrument(attempt.span()).await;
         }
         Ok(self.start_parts().await?.0)
     }
 
     /// Also returns the behaviour, if the node runs in an application's swarm.
-    pub(super) async fn start_parts(mut self) -> Result<(NativeNode, Option<Behaviour>), StartError> {
+    pub(super) async fn start_parts(self) -> Result<(NativeNode, Option<Behaviour>), StartError> {
+        let attempt = Attempt::of(&self);
+        attempt.wait_for_cancelled().await;
+        Box::pin(self.assemble(&attempt)).instrument(attempt.span()).await
+    }
+
+    async fn assemble(mut self, attempt: &Attempt) -> Result<(NativeNode, Option<Behaviour>), StartError> {
         if self.peers.is_some() {
             return Err(Error::invalid("a node in a swarm takes no `peers`: give it a seat").into());
         }
@@ -107,7 +120,7 @@ impl NativeBuilder {
             #[cfg(feature = "_http")]
             http,
         };
-        Ok((NativeNode::start(builder, parts)?.opened().await?, behaviour))
+        Ok((NativeNode::start(builder, parts)?.opened(attempt).await?, behaviour))
     }
 
     async fn bind(&mut self, seat: Option<Seat>) -> Result<Serving, StartError> {
@@ -160,11 +173,12 @@ impl NativeBuilder {
             (Some(_), Keep::NewMemory) => Kept::Memory(MemoryStorage::new()),
             (Some(_), Keep::Memory(storage)) => Kept::Memory(storage),
             #[cfg(feature = "disk")]
-            (Some(_), Keep::Folder(folder)) => Kept::folder(folder).await?,
+            (Some(_), Keep::Folder(folder)) => Kept::folder(folder, &Attempt::of(self)).await?,
             #[cfg(feature = "disk")]
             (Some(seat), Keep::Default) => {
                 let cluster = self.cluster.as_deref().unwrap_or_default();
-                Kept::folder(data_folder(cluster, seat).ok_or(StartError::NoFolder)?).await?
+                Kept::folder(data_folder(cluster, seat).ok_or(StartError::NoFolder)?, &Attempt::of(self))
+                    .await?
             }
             #[cfg(not(feature = "disk"))]
             (Some(_), Keep::Default) => return Err(StartError::NoFolder),

@@ -18,7 +18,8 @@ impl<T: Send + 'static> Task<T> {
         work: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Self {
         let (send, result) = mpsc::sync_channel(1);
-        let run = move || drop(send.send(work()));
+        let span = tracing::Span::current();
+        let run = move || drop(send.send(span.in_scope(work)));
         if inline {
             run();
             return Self { result, thread: None };

@@ -78,9 +78,10 @@ impl Worker {
         let report =
             Arc::new(Mutex::new(Report { disk_quota: Space::of(path).quota(), writing_since: None }));
         let shared = (Arc::clone(&report), Arc::clone(&shortage));
+        let span = tracing::Span::current();
         let thread = thread::Builder::new()
             .name("paxoskv-storage".into())
-            .spawn(move || work(store, &inbox, &shared.0, &shared.1))
+            .spawn(move || span.in_scope(|| work(store, &inbox, &shared.0, &shared.1)))
             .map_err(|error| StorageError::Failed(format!("cannot start the storage thread: {error}")))?;
         Ok(Self { jobs: Some(jobs), thread, report, shortage, whole_disk_quota })
     }

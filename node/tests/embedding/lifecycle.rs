@@ -76,6 +76,53 @@ async fn a_cancelled_start_leaves_no_node_behind() {
     timeout(LIMIT, is_free).await.unwrap();
 }
 
+/// Cancels a start after each number of polls, until one completes, and each time starts again at once.
+#[cfg(target_os = "linux")]
+async fn restart_after_each_cancellation(builder: impl Fn() -> NativeBuilder, directory: &Path) {
+    use std::task::Poll;
+
+    for polls in 1.. {
+        let (mut start, mut polled) = (Box::pin(builder().start()), 0);
+        let started = std::future::poll_fn(|cx| {
+            polled += 1;
+            match start.poll_unpin(cx) {
+                Poll::Pending if polled == polls => Poll::Ready(None),
+                progress => progress.map(Some),
+            }
+        });
+        if let Some(node) = started.await {
+            return node.unwrap().leave().await;
+        }
+        drop(start);
+        let node = builder().start().await.unwrap_or_else(|error| panic!("after {polls} polls: {error}"));
+        assert_eq!(node.folder(), Some(directory), "after {polls} polls");
+        node.leave().await;
+    }
+}
+
+/// Other tests use only 127.0.0.1, so they cannot take the port meanwhile.
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_start_can_follow_a_cancelled_one() {
+    let address = std::net::TcpListener::bind("127.0.46.1:0").unwrap().local_addr().unwrap().to_string();
+    for _ in 0..10 {
+        let directory = tempfile::tempdir().unwrap();
+        let builder = || seat("again", 1, 1).listen(&address).data(directory.path());
+        restart_after_each_cancellation(builder, directory.path()).await;
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn an_instance_keeps_its_directory_after_a_cancelled_start() {
+    let address = std::net::TcpListener::bind("127.0.47.1:0").unwrap().local_addr().unwrap().to_string();
+    for _ in 0..10 {
+        let parent = tempfile::tempdir().unwrap();
+        let builder = || native("again").peers([&address]).listen(&address).data(parent.path());
+        restart_after_each_cancellation(builder, &parent.path().join("1")).await;
+    }
+}
+
 /// Other tests use only 127.0.0.1, so they cannot take the ports meanwhile.
 #[cfg(all(feature = "quic", target_os = "linux"))]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -9,6 +9,8 @@ use paxoskv_core::memory::MemoryStorage;
 #[cfg(feature = "disk")]
 use paxoskv_core::storage::StorageError;
 
+#[cfg(feature = "disk")]
+use crate::native::attempt::Attempt;
 use crate::native::running::entropy;
 use crate::native::{Keep, NativeBuilder, StartError};
 #[cfg(feature = "disk")]
@@ -40,13 +42,16 @@ impl Home {
         }
     }
 
-    pub(super) async fn open(&mut self, cluster: &str) -> Result<Record, StartError> {
+    pub(super) async fn open(&mut self, options: &NativeBuilder) -> Result<Record, StartError> {
+        let cluster = options.cluster.as_deref().unwrap_or_default();
         let mut id = [0; 16];
         id.copy_from_slice(&entropy()?[..16]);
         #[cfg(feature = "disk")]
         if let Self::Unopened(parent) = self {
             let (parent, cluster) = (parent.clone(), cluster.to_owned());
-            let (file, record) = blocking(move || super::directory::choose(&parent, &cluster, id)).await?;
+            let choose = move || super::directory::choose(&parent, &cluster, id);
+            let panicked = || StorageError::Failed("choosing the data directory has panicked".into());
+            let (file, record) = Attempt::of(options).blocking(choose).await.ok_or_else(panicked)??;
             *self = Self::Directory(Arc::new(file));
             return Ok(record);
         }

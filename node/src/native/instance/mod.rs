@@ -21,8 +21,10 @@ use paxoskv_core::{Cluster, Error, Seat, Settings};
 use paxoskv_transport_ws::peers::{Peers, report_address};
 use paxoskv_transport_ws::{Server, Tls, WsConfig};
 use tokio::net::TcpListener;
+use tracing::Instrument;
 
 use super::addresses::{bind, default_to_tls};
+use super::attempt::Attempt;
 use super::running::{Place, entropy};
 use super::start::CLUSTER_SIZE;
 use super::{Keep, Listen, NativeBuilder, NativeNode, StartError, native};
@@ -31,7 +33,7 @@ use front::Front;
 use home::Home;
 
 impl NativeBuilder {
-    pub(super) async fn start_instance(mut self) -> Result<NativeNode, StartError> {
+    pub(super) async fn start_instance(mut self, attempt: &Attempt) -> Result<NativeNode, StartError> {
         let peers = self.check_peers()?;
         if !self.has_settings {
             self.settings = Settings::for_peers();
@@ -54,7 +56,7 @@ impl NativeBuilder {
         let home = Home::new(&self)?;
         let routes = std::mem::take(&mut self.routes);
         let client = self.node_of_instance(None, &tls).routes(routes).start_parts().await?.0;
-        let mut unclaimed = super::shutdown::LeaveOnDrop(Some(client.cluster().clone()));
+        let unclaimed = attempt.guard(&client);
         let links = WsConfig { max_relays: 0, ..self.links.clone() };
         let has_probes = cfg_select! { feature = "_http" => self.http, _ => false };
         let front = Front::new(&client, links, tls.clone(), has_probes)?;
@@ -62,8 +64,8 @@ impl NativeBuilder {
         let mut host = Host { options: self, peers, tls, server, front, home, address: None, record: None };
         host.record = host.try_open(listener).await?;
         let (place, front) = (host.place(), Arc::clone(&host.front));
-        let run = instance::run(host, client.clone(), TokioTimer::new(), plan, entropy()?);
-        unclaimed.0 = None;
+        let run = instance::run(host, client.clone(), TokioTimer::new(), plan, entropy()?).in_current_span();
+        unclaimed.disarm();
         Ok(client.of_instance(place, front.state(), run, async move { front.close().await }))
     }
 
@@ -148,7 +150,7 @@ impl Host {
             None => binding::bind_listed(&self.peers, self.options.secret.is_some()).await?,
         };
         let Some(listener) = listener else { return Ok(None) };
-        let record = self.home.open(self.options.cluster.as_deref().unwrap_or_default()).await?;
+        let record = self.home.open(&self.options).await?;
         self.address = listener.local_addr().ok();
         self.front.serve(self.server.clone(), listener);
         Ok(Some(record))
