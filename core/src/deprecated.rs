@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::{Stream, TryStreamExt};
 
-use crate::api::{Cluster, Erase, Get, IntoKey, IntoValue, Owner, Put, Sealed, Watch};
+use crate::api::{Cluster, EncodeKey, EncodeValue, Erase, Get, IntoKey, IntoValue, Owner, Put, Watch};
 use crate::recipes::{Election, Leadership, LockGuard, Registering};
 use crate::settings::Settings;
 use crate::types::{Bucket, Error, Key, Roster, Value};
@@ -64,18 +64,18 @@ pub(crate) mod recipes {
 }
 
 // For callers that pass a `Result` to `Put::bound_to_key_in`, and for the `_cbor` methods.
-impl Sealed for Result<Key, Error> {}
-impl Sealed for Result<Value, Error> {}
-
 #[doc(hidden)]
-impl IntoKey for Result<Key, Error> {
+impl IntoKey for Result<Key, Error> {}
+#[doc(hidden)]
+impl IntoValue for Result<Value, Error> {}
+
+impl EncodeKey for Result<Key, Error> {
     fn into_key(self) -> Self {
         self
     }
 }
 
-#[doc(hidden)]
-impl IntoValue for Result<Value, Error> {
+impl EncodeValue for Result<Value, Error> {
     fn into_value(self) -> Self {
         self
     }

@@ -7,11 +7,11 @@
 //! | Task | Start with |
 //! |---|---|
 //! | Write and read | [`Cluster::put`], [`Cluster::get`], [`Cluster::erase`], [`Cluster::keys`] |
-//! | Change a value | [`Cluster::set`], [`Cluster::swap`], [`Cluster::update`] |
-//! | Follow changes | [`Cluster::watch`], [`Cluster::watch_prefix`] |
+//! | Change a value | [`Cluster::set`], [`Cluster::swap`], [`Cluster::update`], [`Cluster::update_if`] |
+//! | Follow changes | [`Cluster::watch`], [`Cluster::watch_prefix`], [`Cluster::watch_map`] |
 //! | Take a lock | [`Cluster::lock`], which gives a [`LockGuard`](recipes::LockGuard) |
 //! | Elect a leader, or register a unique name | [`Cluster::election`], [`Cluster::register`] |
-//! | Tie keys to a node's lifetime, or to a TTL | [`Cluster::session`], [`Cluster::open_session`] |
+//! | Tie keys to a node's lifetime, or to a TTL | [`Cluster::register_key`], [`Cluster::open_session`] |
 //! | Operate the cluster | [`Cluster::status`], [`Cluster::resize`], [`Cluster::backup`] |
 //! | Run a node with your own I/O | [`Cluster::builder`], with a [`Storage`], a [`Transport`] and a [`Timer`] |
 //!
@@ -99,9 +99,10 @@ use paxoskv_sorted as sorted;
 pub use api::PendingWrite;
 pub use api::{
     Backup, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, CreateBucket, DropBucket, Erase,
-    ErasePrefix, EraseReport, Erasure, Expiry, Found, Get, IntoKey, IntoValue, Keys, Listed, Messages,
-    Monitor, NoTimer, OpenSession, Owner, PrefixEvent, Put, Received, SendMessage, Session, SessionCall,
-    State, StatusCall, Statuses, Swap, Update, Watch, WatchPrefix, Watched, WithQuorum,
+    ErasePrefix, EraseReport, Erasure, Expiry, Found, Get, GetOr, IntoKey, IntoValue, Keys, Listed, Messages,
+    Monitor, NoTimer, OpenSession, Owner, PrefixEvent, PrefixMap, Put, Received, RegisterKey, Registration,
+    SendMessage, Session, SessionCall, State, StatusCall, Statuses, Swap, Update, UpdateIf, Watch, WatchMap,
+    WatchPrefix, Watched, WithQuorum,
 };
 pub use codec::Malformed;
 pub use deprecated::root::*;

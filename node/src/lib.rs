@@ -104,12 +104,13 @@ pub use native::{FIRST_PORT, NativeBuilder, NativeNode, StartError, data_folder,
 pub use paxoskv_core::{
     Backup, Bucket, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, ClusterId, Counters,
     CreateBucket, DropBucket, Effect, Entry, Epoch, Erase, ErasePrefix, EraseReport, Erasure, Error, Expiry,
-    Found, Generation, Get, Incarnation, IntoKey, IntoValue, Key, KeyId, KeyVersion, Keys, Lease, Listed,
-    Loss, Malformed, Messages, Monitor, NoTimer, NodeId, OpenSession, Opening, Owner, PrefixEvent, Put,
-    Received, RequestId, Roster, SavedKey, Seat, SeatState, SeatStatus, SendMessage, Session, SessionCall,
-    SessionId, SessionInfo, SessionState, Settings, Stamp, State, Status, StatusCall, Statuses, Storage,
-    StoreId, Swap, SwapId, Timer, Transport, Update, Usage, Value, WallClock, Watch, WatchPrefix, Watched,
-    WithQuorum, codec, memory, recipes, replica::Contents, transport,
+    Found, Generation, Get, GetOr, Incarnation, IntoKey, IntoValue, Key, KeyId, KeyVersion, Keys, Lease,
+    Listed, Loss, Malformed, Messages, Monitor, NoTimer, NodeId, OpenSession, Opening, Owner, PrefixEvent,
+    PrefixMap, Put, Received, RegisterKey, Registration, RequestId, Roster, SavedKey, Seat, SeatState,
+    SeatStatus, SendMessage, Session, SessionCall, SessionId, SessionInfo, SessionState, Settings, Stamp,
+    State, Status, StatusCall, Statuses, Storage, StoreId, Swap, SwapId, Timer, Transport, Update, UpdateIf,
+    Usage, Value, WallClock, Watch, WatchMap, WatchPrefix, Watched, WithQuorum, codec, memory, recipes,
+    replica::Contents, transport,
 };
 #[cfg(feature = "_ws")]
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret, ticket};

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use tracing::warn;
 
+use super::Cluster;
 use crate::codec::{Head, Malformed, Reader};
 
 /// The tags that JavaScript writes for a `Set`, and for a `Map` whose keys are all strings.
@@ -56,14 +57,16 @@ pub(super) struct KeyWarnings(AtomicU8);
 
 impl KeyWarnings {
     /// Warns once about each kind of ambiguity. The key is not logged, since it may be confidential.
-    pub(super) fn check(&self, key: &[u8]) {
+    pub(super) fn check(&self, key: &[u8], cluster: &Cluster) {
         if let [0x60..0x80, ..] = key {
             return; // A string is never ambiguous.
         }
         let mut report = |ambiguity: Ambiguity| {
             if self.0.fetch_or(ambiguity.bit(), Relaxed) & ambiguity.bit() == 0 {
                 let explanation = ambiguity.explanation();
-                warn!(target: "paxoskv::keys", "ambiguous key: it contains {explanation}; use a string instead");
+                cluster.log(|| {
+                    warn!(target: "paxoskv::keys", "ambiguous key: it contains {explanation}; use a string instead");
+                });
             }
         };
         // Keys are well-formed.

@@ -1,14 +1,26 @@
 //! Conversion of arguments to keys and values.
 
+use sealed::{EncodeKey, EncodeValue};
 use serde::Serialize;
 
 use crate::types::{Error, Key, Value};
 
-pub(super) mod sealed {
-    pub trait Sealed {}
+/// Programs cannot import these traits, so their methods never clash with a program's own on `String` and the like.
+pub(crate) mod sealed {
+    use crate::types::{Error, Key, Value};
+
+    pub trait EncodeKey {
+        fn into_key(self) -> Result<Key, Error>;
+    }
+
+    pub trait EncodeValue {
+        fn into_value(self) -> Result<Value, Error>;
+    }
 }
 
 /// A type that can be passed as a key: a reference to any [`Serialize`] type, or an already encoded [`Key`].
+///
+/// Strings, numbers, tuples, collections and other types of the standard library can also be passed by value.
 ///
 /// If the key cannot be encoded as CBOR, the call fails with [`Error::InvalidArgument`] when awaited. This trait is
 /// sealed.
@@ -16,12 +28,15 @@ pub(super) mod sealed {
     message = "`{Self}` cannot be used as a key",
     note = "pass a reference to a type that implements `serde::Serialize`, or a `Key`"
 )]
-pub trait IntoKey: sealed::Sealed {
+pub trait IntoKey: EncodeKey {
+    /// Clippy does not call `&key` a needless borrow if the trait has such a method, so released programs stay clean.
     #[doc(hidden)]
-    fn into_key(self) -> Result<Key, Error>;
+    fn accepts_borrowed_key(&mut self) {}
 }
 
 /// A type that can be passed as a value: a reference to any [`Serialize`] type, or an already encoded [`Value`].
+///
+/// Strings, numbers, tuples, collections and other types of the standard library can also be passed by value.
 ///
 /// If the value cannot be encoded as CBOR, the call fails with [`Error::InvalidArgument`] when awaited. This trait is
 /// sealed.
@@ -29,34 +44,36 @@ pub trait IntoKey: sealed::Sealed {
     message = "`{Self}` cannot be used as a value",
     note = "pass a reference to a type that implements `serde::Serialize`, or a `Value`"
 )]
-pub trait IntoValue: sealed::Sealed {
+pub trait IntoValue: EncodeValue {
+    /// Clippy does not call `&value` a needless borrow if the trait has such a method, so released programs stay clean.
     #[doc(hidden)]
-    fn into_value(self) -> Result<Value, Error>;
+    fn accepts_borrowed_value(&mut self) {}
 }
 
-impl<T: Serialize + ?Sized> sealed::Sealed for &T {}
-impl sealed::Sealed for Key {}
-impl sealed::Sealed for Value {}
+impl<T: Serialize + ?Sized> IntoKey for &T {}
+impl<T: Serialize + ?Sized> IntoValue for &T {}
+impl IntoKey for Key {}
+impl IntoValue for Value {}
 
-impl<T: Serialize + ?Sized> IntoKey for &T {
+impl<T: Serialize + ?Sized> EncodeKey for &T {
     fn into_key(self) -> Result<Key, Error> {
         Key::new(self)
     }
 }
 
-impl IntoKey for Key {
+impl EncodeKey for Key {
     fn into_key(self) -> Result<Key, Error> {
         Ok(self)
     }
 }
 
-impl<T: Serialize + ?Sized> IntoValue for &T {
+impl<T: Serialize + ?Sized> EncodeValue for &T {
     fn into_value(self) -> Result<Value, Error> {
         Value::new(self)
     }
 }
 
-impl IntoValue for Value {
+impl EncodeValue for Value {
     fn into_value(self) -> Result<Value, Error> {
         Ok(self)
     }

@@ -217,7 +217,7 @@ impl Call {
         let id = KeyId::new(target.bucket?, target.key?);
         check_size("key", id.key().len(), self.cluster.shared.settings.max_key)?;
         if !is_system {
-            self.cluster.shared.key_warnings.check(id.key());
+            self.cluster.shared.key_warnings.check(id.key(), &self.cluster);
         }
         Ok(id)
     }

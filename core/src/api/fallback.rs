@@ -23,7 +23,7 @@ impl Cluster {
         }
         let mut logged = self.shared.logged.0.lock().unwrap_or_else(PoisonError::into_inner);
         if logged.iter().all(|earlier| earlier != text) {
-            tracing::warn!("{text}");
+            self.log(|| tracing::warn!("{text}"));
             logged.push(text.into());
         }
     }

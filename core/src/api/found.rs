@@ -46,11 +46,10 @@ impl Found {
     /// Decodes the value, as [`Value::decode`] does.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] if the value cannot be decoded as `T`.
+    /// [`Error::InvalidArgument`] if the value is [undecodable](Error::is_undecodable) as `T`.
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        deserialize(self.cbor()).map_err(|e| {
-            Error::invalid(format!("cannot decode the value of {} as {e}", display(self.key.cbor())))
-        })
+        deserialize(self.cbor())
+            .map_err(|e| Error::undecodable(format_args!("value of {} as {e}", display(self.key.cbor()))))
     }
 
     /// Returns the value as CBOR.
@@ -140,10 +139,14 @@ impl Chosen {
         Self { found: Found::new(key, entry, generation), won }
     }
 
+    pub(super) fn lost(found: Found) -> Self {
+        Self { found, won: false }
+    }
+
     /// Decodes the chosen value.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] if the value cannot be decoded as `T`.
+    /// [`Error::InvalidArgument`] if the value is [undecodable](Error::is_undecodable) as `T`.
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
         self.found.value()
     }

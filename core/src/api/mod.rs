@@ -8,14 +8,16 @@
 //! | `admin` | Status, changes of seats and backups |
 //!
 //! `builder` constructs a node. `call` has what all calls share: deadlines, cancellation and requests to the driver.
-//! `argument` converts their arguments, `found` has the results of reads, and `ambiguous_keys` warns about keys that
-//! another language would encode differently. `admission` lets the host refuse writes.
+//! `argument` and `owned` convert their arguments, `found` has the results of reads, and `ambiguous_keys` warns about
+//! keys that another language would encode differently. `admission` lets the host refuse writes. `registration` keeps a
+//! key registered, in a `background` task.
 
 mod admin;
 #[cfg(feature = "admission")]
 mod admission;
 mod ambiguous_keys;
 mod argument;
+mod background;
 mod bucket;
 mod builder;
 pub(crate) mod call;
@@ -24,6 +26,8 @@ mod found;
 mod keys;
 mod message;
 mod nonces;
+mod owned;
+mod registration;
 mod session;
 mod watch;
 mod with_quorum;
@@ -34,7 +38,6 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::channel::{mpsc, oneshot};
-use serde::de::DeserializeOwned;
 
 use crate::driver::{Command, Published, Topic, Waiting};
 use crate::random::Random;
@@ -47,7 +50,7 @@ pub use admin::status::{StatusCall, Statuses};
 #[cfg(feature = "admission")]
 pub use admission::PendingWrite;
 use ambiguous_keys::KeyWarnings;
-pub(crate) use argument::sealed::Sealed;
+pub(crate) use argument::sealed::{EncodeKey, EncodeValue};
 pub use argument::{IntoKey, IntoValue};
 pub use bucket::{BucketKind, CreateBucket, DropBucket};
 pub use builder::{Builder, NoTimer};
@@ -57,13 +60,16 @@ pub use keys::erase::Erase;
 pub use keys::erase_prefix::{ErasePrefix, EraseReport, Erasure};
 pub use keys::expiry::Expiry;
 pub use keys::get::{Get, Owner};
+pub use keys::get_or::GetOr;
 use keys::known::Known;
 use keys::lanes::Lanes;
 pub(crate) use keys::listing::Consistency;
 pub use keys::listing::{Keys, Listed};
 pub use keys::put::Put;
 pub use keys::swap::{Swap, Update};
+pub use keys::update_if::UpdateIf;
 pub use message::{CallMember, Messages, Received, SendMessage};
+pub use registration::{RegisterKey, Registration};
 pub(crate) use session::attached::{Attached, release_opener};
 pub use session::open::OpenSession;
 use session::open::OwnSession;
@@ -72,6 +78,7 @@ pub use session::ttl::SessionCall;
 pub use session::{Monitor, Session};
 pub(crate) use session::{Position, Queue};
 pub use watch::key::Watch;
+pub use watch::map::{PrefixMap, WatchMap};
 pub use watch::prefix::{PrefixEvent, WatchPrefix};
 pub use with_quorum::{Watched, WithQuorum};
 
@@ -85,24 +92,26 @@ pub use with_quorum::{Watched, WithQuorum};
 /// |---|---|
 /// | Write and read | [`put`](Self::put), [`get`](Self::get), [`erase`](Self::erase), [`keys`](Self::keys) |
 /// | Change a value | [`set`](Self::set), [`swap`](Self::swap), [`update`](Self::update) |
-/// | Follow changes | [`watch`](Self::watch), [`watch_prefix`](Self::watch_prefix) |
+/// | Follow changes | [`watch`](Self::watch), [`watch_prefix`](Self::watch_prefix), [`watch_map`](Self::watch_map) |
 /// | Lock or elect | [`lock`](Self::lock), [`election`](Self::election), [`register`](Self::register) |
-/// | Tie keys to a node's lifetime | [`session`](Self::session), [`open_session`](Self::open_session) |
+/// | Tie keys to a node's lifetime | [`register_key`](Self::register_key), [`session`](Self::session) |
 /// | Operate the cluster | [`status`](Self::status), [`resize`](Self::resize), [`backup`](Self::backup) |
 ///
 /// # Calls
 ///
 /// Most methods return a builder, which does nothing until it is awaited:
 /// `cluster.put("leader", &me).bound_to(&session).timeout(limit).await?`. Builders implement [`IntoFuture`], so call
-/// `into_future` to pass one to a function that takes a future.
+/// `into_future` to pass one to a function that takes a future: `tokio::spawn(cluster.put(key, 5).into_future())`.
 ///
-/// Keys and values are references to any [`Serialize`](serde::Serialize) type, or an already encoded
-/// [`Key`](crate::Key) or [`Value`](crate::Value). Calls use the default bucket unless you select one with
-/// `.bucket(name)`.
+/// Keys and values are references to any [`Serialize`](serde::Serialize) type, owned strings, numbers and other
+/// [standard types](IntoKey), or an already encoded [`Key`](crate::Key) or [`Value`](crate::Value). Calls use the
+/// default bucket unless you select one with `.bucket(name)`.
 ///
 /// # Timeouts and cancellation
 ///
-/// There is no default timeout: without a quorum, a call waits indefinitely. A timeout covers all steps of the call.
+/// There is no default timeout: without a quorum, a call waits indefinitely, and a native node logs a warning after
+/// 10 s. A timeout covers all steps of the call.
+///
 /// Dropping a call's future cancels it. A write that timed out or was cancelled **may still take effect**. See
 /// [`Effect::Unknown`](crate::Effect::Unknown) for what is safe to retry. Streams are cancel-safe: dropping the future
 /// of `next` loses no item.
@@ -249,17 +258,6 @@ impl Cluster {
         Get::new(self.caller(), Target::new(key.into_key()))
     }
 
-    /// Reads and decodes a key's value, returning `default` if the key is vacant.
-    ///
-    /// # Errors
-    /// The errors of [`get`](Self::get), and [`Error::InvalidArgument`] if the value cannot be decoded as `V`.
-    pub async fn get_or<V: DeserializeOwned>(&self, key: impl IntoKey, default: V) -> Result<V, Error> {
-        match self.get(key).await? {
-            Some(found) => found.value(),
-            None => Ok(default),
-        }
-    }
-
     /// Erases a key's entry, so that the key can be written again. Resolves to `false` if it was already vacant.
     ///
     /// The entry must be [erasable](Put::erasable) or [mutable](Put::mutable). `true` means that the call found an
@@ -349,7 +347,8 @@ impl Cluster {
     ///
     /// The stream first yields the current values that one seat has learned, then changes as the seat learns them. Each
     /// key's states arrive in order, and the latest is never missed. So a map built from the stream converges to the
-    /// store and never goes backwards. To keep that map for a later stream, see [`WatchPrefix::resume`].
+    /// store and never goes backwards. [`watch_map`](Self::watch_map) keeps such a map. To keep your own for a later
+    /// stream, see [`WatchPrefix::resume`].
     pub fn watch_prefix(&self, prefix: &str) -> WatchPrefix {
         WatchPrefix::new(self.caller(), prefix)
     }
@@ -467,6 +466,13 @@ impl Cluster {
         // Both fail only if the driver has already stopped.
         self.shared.send(Command::Leave { done }).ok();
         left.await.ok();
+    }
+
+    /// Runs code that logs outside the driver, so that its lines name this node too.
+    fn log(&self, log: impl FnOnce()) {
+        #[cfg(not(target_family = "wasm"))]
+        let _entered = self.shared.published.log_name.enter();
+        log();
     }
 
     pub(crate) fn caller(&self) -> Caller {

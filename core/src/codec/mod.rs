@@ -41,6 +41,8 @@ mod numbers;
 mod quoted;
 mod reader;
 mod sink;
+mod styled;
+mod successor;
 mod typed;
 mod writer;
 
@@ -51,5 +53,6 @@ pub use hex::Hex;
 pub(crate) use quoted::Quoted;
 pub use reader::{MAX_DEPTH, Malformed, Reader};
 pub(crate) use sink::sink;
+pub(crate) use successor::{Form, successor};
 pub(crate) use typed::{deserialize, display};
 pub use writer::Writer;

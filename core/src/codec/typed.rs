@@ -19,6 +19,11 @@ pub(crate) fn deserialize<T: DeserializeOwned>(cbor: &[u8]) -> Result<T, String>
         .or_else(|_| convert(cbor).map_err(|why| format!("{}: {why}", std::any::type_name::<T>())))
 }
 
+/// Like [`deserialize`], without the conversion to JSON.
+pub(super) fn deserialize_directly<T: DeserializeOwned>(cbor: &[u8]) -> Option<T> {
+    ciborium::from_reader(cbor).or_else(|_| ciborium::from_reader(cbor).map(|Converted(item)| item)).ok()
+}
+
 fn convert<T: DeserializeOwned>(cbor: &[u8]) -> Result<T, String> {
     let mut unread = cbor;
     let error = match ciborium::from_reader(&mut unread) {

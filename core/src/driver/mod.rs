@@ -8,12 +8,17 @@
 //! | `running` | Dispatch of inputs and outputs |
 //! | `survey` | The check that all addresses lead to one cluster |
 //! | `published` | State that handles can read and wait on |
+//! | `log_span`, `long_wait` | The node's name in the log, and the warning about waiting calls; native only |
 //!
 //! The driver implements group commit. In each cycle it passes all ready inputs to the replica, and persists the
 //! resulting writes as one batch. The replica keeps running while a batch is in flight, and its new writes go into the
 //! next batch.
 
 mod command;
+#[cfg(not(target_family = "wasm"))]
+mod log_span;
+#[cfg(not(target_family = "wasm"))]
+mod long_wait;
 mod pending;
 mod published;
 mod running;
@@ -32,6 +37,8 @@ use futures::{FutureExt, StreamExt};
 use tracing::{info, warn};
 
 pub(crate) use command::{Command, Deadline, Task};
+#[cfg(not(target_family = "wasm"))]
+use log_span::LogName;
 pub(crate) use published::{Published, Topic, Waiting};
 use running::{Ready, Running};
 use sources::{SHARE, Source, Sources};
@@ -72,7 +79,13 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
     /// Runs until the node has left, all handles are dropped, or the storage fails.
     pub(crate) fn run(self) -> impl Future<Output = Result<(), Error>> {
         let closes = CloseOnDrop(self.published.clone());
-        self.serve(closes)
+        cfg_select! {
+            target_family = "wasm" => self.serve(closes),
+            _ => {
+                let name = self.published.log_name.clone();
+                log_span::InSpan::new(self.serve(closes), name)
+            }
+        }
     }
 
     async fn serve(mut self, _closes: CloseOnDrop) -> Result<(), Error> {

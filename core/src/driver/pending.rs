@@ -11,7 +11,7 @@ use super::command::Deadline;
 use crate::replica::{Timer, Timers};
 use crate::sorted::Table;
 use crate::types::{CallId, Error, SessionId};
-use crate::wire::Outcome;
+use crate::wire::{Cursor, Op, Outcome};
 
 /// The channel for a call's reply.
 pub(super) enum Reply {
@@ -29,26 +29,71 @@ impl Reply {
     }
 }
 
+/// What a call waits for. Browsers do not log long waits, and keep nothing.
+#[derive(Clone, Copy)]
+pub(super) struct Awaits {
+    /// Only a quorum, as opposed to a change, a lock, a message or a time.
+    #[cfg(not(target_family = "wasm"))]
+    quorum: bool,
+}
+
+impl Awaits {
+    pub(super) const QUORUM: Self = Self {
+        #[cfg(not(target_family = "wasm"))]
+        quorum: true,
+    };
+    pub(super) const EVENT: Self = Self {
+        #[cfg(not(target_family = "wasm"))]
+        quorum: false,
+    };
+
+    pub(super) fn of(op: &Op) -> Self {
+        match op {
+            Op::Put { turn: None, within: None, .. }
+            | Op::Get { .. }
+            | Op::Peek { .. }
+            | Op::Swap { .. }
+            | Op::Update { .. }
+            | Op::Set { .. }
+            | Op::End { .. }
+            | Op::Keys { .. }
+            | Op::List { .. }
+            | Op::Range { .. }
+            | Op::Attached { .. }
+            | Op::Names { .. }
+            | Op::Clock {}
+            | Op::Status {} => Self::QUORUM,
+            Op::Changes { after: Some(cursor), .. } if *cursor == Cursor::UNKNOWN => Self::QUORUM,
+            _ => Self::EVENT,
+        }
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Pending {
-    replies: Table<CallId, (Deadline, Reply)>,
+    replies: Table<CallId, (Deadline, Reply, Awaits)>,
     due: Timers,
 }
 
 impl Pending {
-    pub(super) fn insert(&mut self, call: CallId, due: Deadline, reply: Reply) {
+    pub(super) fn insert(&mut self, call: CallId, due: Deadline, reply: Reply, awaits: Awaits) {
         if let Some(at) = due.at() {
             self.due.set(at, Timer::Call(call));
         }
-        self.replies.insert(call, (due, reply));
+        self.replies.insert(call, (due, reply, awaits));
     }
 
     pub(super) fn remove(&mut self, call: CallId) -> Option<Reply> {
-        let (due, reply) = self.replies.remove(&call)?;
+        let (due, reply, _) = self.replies.remove(&call)?;
         if due.at().is_some() {
             self.due.cancel(Timer::Call(call));
         }
         Some(reply)
+    }
+
+    #[cfg(not(target_family = "wasm"))]
+    pub(super) fn oldest_awaiting_quorum(&self) -> Option<CallId> {
+        self.replies.iter().filter(|(_, (.., awaits))| awaits.quorum).map(|(call, _)| *call).min()
     }
 
     /// Returns the earliest deadline, which may be that of a call that has since finished.

@@ -41,6 +41,8 @@ pub(crate) struct Published {
     /// The wall clock minus the steady clock, in milliseconds (wrapping).
     ahead: AtomicU64,
     state: Mutex<State>,
+    #[cfg(not(target_family = "wasm"))]
+    pub(crate) log_name: super::LogName,
 }
 
 #[derive(Default)]
@@ -142,7 +144,19 @@ impl State {
 
 impl Published {
     pub(crate) fn new(clock: Clock, wall_clock: Option<WallClock>) -> Self {
-        Self { clock, wall_clock, ahead: AtomicU64::new(0), state: Mutex::default() }
+        Self {
+            clock,
+            wall_clock,
+            ahead: AtomicU64::new(0),
+            state: Mutex::default(),
+            #[cfg(not(target_family = "wasm"))]
+            log_name: super::LogName::default(),
+        }
+    }
+
+    #[cfg(not(target_family = "wasm"))]
+    pub(crate) fn named(self, cluster: Option<String>, seat: Option<crate::types::Seat>) -> Self {
+        Self { log_name: super::LogName { cluster, seat }, ..self }
     }
 
     /// Records the offset between the wall clock and the steady clock.

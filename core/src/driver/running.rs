@@ -11,7 +11,7 @@ use futures::stream::FuturesUnordered;
 use tracing::{debug, error, info};
 
 use super::command::{Command, Task};
-use super::pending::{Pending, Reply};
+use super::pending::{Awaits, Pending, Reply};
 use super::published::Published;
 use super::survey::Gate;
 use crate::replica::{Input, Liveness, Output, Replica};
@@ -63,6 +63,8 @@ pub(super) struct Running<'a, T, C> {
     links_due: Duration,
     /// The last status line that was logged.
     logged: String,
+    #[cfg(not(target_family = "wasm"))]
+    long_wait: super::long_wait::LongWait,
 }
 
 impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
@@ -93,6 +95,8 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             quota_due: Duration::ZERO,
             links_due: Duration::ZERO,
             logged: String::new(),
+            #[cfg(not(target_family = "wasm"))]
+            long_wait: Default::default(),
         }
     }
 
@@ -136,6 +140,14 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         if self.timer.now() >= self.links_due {
             self.links_due = self.timer.now().saturating_add(LINKS_INTERVAL);
             self.replica.review_links(&self.transport);
+            #[cfg(not(target_family = "wasm"))]
+            if tracing::level_filters::LevelFilter::current() >= tracing::Level::WARN {
+                self.long_wait.review(
+                    self.pending.oldest_awaiting_quorum(),
+                    self.timer.now(),
+                    &self.published,
+                );
+            }
         }
     }
 
@@ -227,7 +239,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             Command::Call { call, op, due, reply } => {
                 let moment = self.moment();
                 let timeout = due.left(moment.steady);
-                self.pending.insert(call, due, Reply::Outcome(reply));
+                self.pending.insert(call, due, Reply::Outcome(reply), Awaits::of(&op));
                 self.replica.handle(moment, Input::Call { call, op, timeout });
             }
             Command::Cancel { call } => {
@@ -237,7 +249,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             Command::OpenSession { call, due, reply } => {
                 let moment = self.moment();
                 let timeout = due.left(moment.steady);
-                self.pending.insert(call, due, Reply::Session(reply));
+                self.pending.insert(call, due, Reply::Session(reply), Awaits::QUORUM);
                 self.replica.handle(moment, Input::OpenSession { call, timeout });
             }
             Command::CloseSession { n } => {
@@ -248,7 +260,9 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
                 self.replica.end_in_background(lease);
                 self.handle(Input::Tick);
             }
-            Command::Wait { call, due, reply } => self.pending.insert(call, due, Reply::Outcome(reply)),
+            Command::Wait { call, due, reply } => {
+                self.pending.insert(call, due, Reply::Outcome(reply), Awaits::EVENT)
+            }
             Command::Problems(problems) => self.replica.set_problems(problems),
             Command::Spawn(task) => self.tasks.push(task),
             Command::Addresses { store, reply } => drop(reply.send(self.replica.addresses(store))),

@@ -83,7 +83,7 @@ impl Cluster {
         Lock {
             caller: self.caller(),
             name: name.into(),
-            holder: (&true).into_value(),
+            holder: Value::new(&true),
             shared: false,
             tenure: Tenure::default(),
         }

@@ -26,6 +26,10 @@ impl fmt::Display for Effect {
     }
 }
 
+/// Starts the message of every decoding error. Released programs match them as `InvalidArgument { why }`, so neither a
+/// variant nor a field can mark them.
+const UNDECODABLE: &str = "cannot decode the ";
+
 /// The error of a failed call.
 ///
 /// More variants may be added. [`code`](Self::code) returns a stable name for each kind of error.
@@ -99,7 +103,7 @@ pub enum Error {
         /// The peer's protocol version.
         theirs: u64,
     },
-    /// An argument of the call is invalid.
+    /// An argument of the call is invalid, or data is [undecodable](Self::is_undecodable).
     #[error("{why}")]
     InvalidArgument {
         /// The error message.
@@ -139,6 +143,18 @@ impl Error {
     /// Creates an [`Error::InvalidArgument`] with the given message.
     pub fn invalid(why: impl Into<String>) -> Self {
         Self::InvalidArgument { why: why.into() }
+    }
+
+    /// Returns `true` if a key, a value or a message could not be decoded as the requested type.
+    ///
+    /// Such an error is an [`Error::InvalidArgument`] too, but its cause is the data that someone wrote. An
+    /// [`update`](crate::Cluster::update) that fails with it has changed nothing.
+    pub fn is_undecodable(&self) -> bool {
+        matches!(self, Self::InvalidArgument { why } if why.starts_with(UNDECODABLE))
+    }
+
+    pub(crate) fn undecodable(what: fmt::Arguments<'_>) -> Self {
+        Self::invalid(format!("{UNDECODABLE}{what}"))
     }
 
     /// The error for a key or value that failed to serialise. Writing to memory cannot fail, so the cause is the type.

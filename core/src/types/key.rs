@@ -71,7 +71,7 @@ impl Key {
     /// # Errors
     /// Returns [`Error::InvalidArgument`] if the key cannot be deserialised as `T`.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        deserialize(self.cbor()).map_err(|e| Error::invalid(format!("cannot decode the key as {e}")))
+        deserialize(self.cbor()).map_err(|e| Error::undecodable(format_args!("key as {e}")))
     }
 }
 

@@ -7,7 +7,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{Error, Lease, RequestId};
-use crate::codec::{Malformed, Reader, Wire, Writer, deserialize, sink, well_formed, wire_struct};
+use crate::codec::{
+    Form, Malformed, Reader, Wire, Writer, deserialize, sink, successor, well_formed, wire_struct,
+};
 
 /// Shared bytes without a weak count, which would take memory for every stored key. Browsers reuse the code of `Arc`.
 #[cfg(not(target_family = "wasm"))]
@@ -47,6 +49,15 @@ impl Value {
         Ok(Self::plain(&bytes))
     }
 
+    /// Encodes the value with which an update replaces `stored`.
+    pub(crate) fn successor<T: Serialize + DeserializeOwned>(
+        new: &T,
+        stored: Option<&[u8]>,
+        form: Form,
+    ) -> Result<Self, Error> {
+        Ok(Self::plain(&successor(new, stored, form).map_err(|error| Error::unwritable("value", error))?))
+    }
+
     /// Creates a value from one CBOR data item. The bytes are kept unchanged.
     ///
     /// # Errors
@@ -83,7 +94,7 @@ impl Value {
     /// # Errors
     /// Returns [`Error::InvalidArgument`] if the value cannot be deserialised as `T`.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        deserialize(self.cbor()).map_err(|e| Error::invalid(format!("cannot decode the value as {e}")))
+        deserialize(self.cbor()).map_err(|e| Error::undecodable(format_args!("value as {e}")))
     }
 
     /// CBOR `true`: the value of internal registers for which it only matters that they are decided.

@@ -6,6 +6,7 @@
 mod support;
 
 mod aftermath;
+mod arguments;
 mod busy_keys;
 mod cancellation;
 mod cluster;
@@ -22,6 +23,9 @@ mod keys;
 mod leases;
 #[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
 mod locks;
+#[cfg(not(target_family = "wasm"))]
+mod logs;
+mod maps;
 mod membership;
 mod messages;
 #[cfg(not(target_family = "wasm"))]
@@ -32,6 +36,7 @@ mod numbers;
 mod prefix_erase;
 mod quota;
 mod recipes;
+mod registrations;
 mod restarts;
 mod restore;
 #[cfg(not(target_family = "wasm"))]
@@ -45,6 +50,8 @@ mod sliding_rivals;
 mod slow_writers;
 mod survey;
 mod swaps;
+mod text_updates;
 mod timeouts;
 mod ttl;
+mod update_if;
 mod with_quorum;

@@ -8,7 +8,7 @@ use futures::TryStreamExt;
 use futures::future::try_join_all;
 use paxoskv::recipes::Leadership;
 use paxoskv::testing::TestCluster;
-use paxoskv::{Cluster, Error, Generation, KeyVersion};
+use paxoskv::{Cluster, Error, Generation, KeyVersion, PrefixMap, Registration};
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -49,7 +49,7 @@ async fn reserve(cluster: &Cluster, count: u64) -> Result<RangeInclusive<u64>, E
 }
 
 async fn is_allowed(cluster: &Cluster, user: &str) -> Result<bool, Error> {
-    let hit = cluster.update(&format!("hits/{user}"), |hits| hits.unwrap_or(0) + 1);
+    let hit = cluster.update(format!("hits/{user}"), |hits| hits.unwrap_or(0) + 1);
     Ok(hit.expires_in(Duration::from_secs(60)).await?.value::<u32>()? <= 10)
 }
 
@@ -66,32 +66,27 @@ async fn counters_give_distinct_ids_and_limit_a_rate() {
     assert_eq!(is_allowed(&nodes[0], "anna").await, Ok(true));
 }
 
-async fn announce(cluster: Cluster, name: &str, address: SocketAddr) -> Result<(), Error> {
-    let key = format!("alive/{name}");
-    loop {
-        let session = cluster.session().await?;
-        match cluster.put(&key, &address.to_string()).bound_to(&session).await {
-            Ok(chosen) if chosen.won() => session.ended().await,
-            Ok(_) | Err(Error::LeaseEnded) => tokio::time::sleep(Duration::from_secs(1)).await,
-            Err(error) => return Err(error),
-        }
-    }
-}
-
-async fn instances(cluster: &Cluster) -> Result<Vec<SocketAddr>, Error> {
-    cluster.keys("alive/").and_then(async |listed| listed.found.value::<SocketAddr>()).try_collect().await
+/// Lists this instance while the registration exists, and follows all instances.
+async fn announce(
+    cluster: &Cluster,
+    name: &str,
+    address: SocketAddr,
+) -> Result<(Registration, PrefixMap<SocketAddr>), Error> {
+    let registration = cluster.register_key(format!("alive/{name}"), address.to_string()).await?;
+    Ok((registration, cluster.watch_map("alive/").await?))
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_instance_is_listed_while_it_is_reachable() {
     let (cluster, address) = (TestCluster::new(3).await, "10.0.0.1:8080".parse().unwrap());
-    tokio::spawn(announce(cluster.node(1), "web-1", address));
+    let _first = announce(&cluster.node(1), "web-1", address).await.unwrap();
+    let (_second, instances) = announce(&cluster.node(2), "web-2", address).await.unwrap();
     for _ in 0..2 {
         sleep(SETTLE).await;
-        assert_eq!(instances(&cluster.node(2)).await, Ok(vec![address]));
+        assert_eq!(instances.get("alive/web-1"), Some(address));
         cluster.partition(&[1]);
         sleep(SETTLE).await;
-        assert_eq!(instances(&cluster.node(2)).await, Ok(vec![]));
+        assert_eq!(Vec::from_iter(instances.snapshot().keys()), ["alive/web-2"]);
         cluster.heal();
     }
 }
@@ -136,7 +131,7 @@ async fn work_stops_when_its_lock_is_lost() {
 }
 
 async fn claim(cluster: &Cluster, name: &str, account: &str) -> Result<bool, Error> {
-    let put = cluster.put(&format!("user/{}", name.to_lowercase()), account);
+    let put = cluster.put(format!("user/{}", name.to_lowercase()), account);
     Ok(put.timeout(Duration::from_secs(5)).await?.value::<String>()? == account)
 }
 
@@ -156,7 +151,7 @@ async fn commit(
     parts: &[(&str, &str)],
 ) -> Result<bool, Error> {
     for (name, value) in parts {
-        cluster.put(&format!("site/{id}/{name}"), value).erasable().await?;
+        cluster.put(format!("site/{id}/{name}"), value).erasable().await?;
     }
     Ok(cluster.swap("site/root", base, id).await?.is_some_and(|root| root.won()))
 }
@@ -179,12 +174,12 @@ struct Progress {
 
 /// Advances by `jobs` and returns the next job, or `None` if a later leader has taken over.
 async fn advance(cluster: &Cluster, token: u64, jobs: u64) -> Result<Option<u64>, Error> {
-    let update = cluster.update("progress", |old: Option<Progress>| match old.unwrap_or_default() {
-        old if old.token > token => old,
-        old => Progress { token, next_job: old.next_job + jobs },
+    let update = cluster.update_if("progress", |old: Option<Progress>| {
+        let old = old.unwrap_or_default();
+        (old.token <= token).then_some(Progress { token, next_job: old.next_job + jobs })
     });
-    let progress: Progress = update.await?.value()?;
-    Ok((progress.token == token).then_some(progress.next_job))
+    let Some(written) = update.await?.filter(|chosen| chosen.won()) else { return Ok(None) };
+    Ok(Some(written.value::<Progress>()?.next_job))
 }
 
 #[tokio::test(start_paused = true)]

@@ -12,7 +12,8 @@ use super::sliding::swap::SlidingSwap;
 use super::sliding::write::SlidingWrite;
 use crate::api::call::{BoxFuture, Caller, Limit, Target, Try, bucket_method, check_size, timeout_method};
 use crate::api::{Chosen, Cluster, Found, IntoKey, IntoValue, Put, Session};
-use crate::types::{Bucket, Error, KeyVersion, SessionId, Value};
+use crate::codec::Form;
+use crate::types::{Bucket, Error, Key, KeyVersion, SessionId, Value};
 use crate::wire::Op;
 
 impl Cluster {
@@ -81,24 +82,23 @@ impl Cluster {
     /// written yet. See [`swap`](Self::swap) for an example.
     ///
     /// A node combines its concurrent updates and sets of a key, and nodes take turns. Keep `change` short, because the
-    /// others wait for it.
+    /// others wait for it. To leave the key unchanged in some cases, use [`update_if`](Self::update_if).
+    ///
+    /// A value that has addresses or UUIDs as text, as JSON does, [keeps them as text](Update::human_readable).
     ///
     /// # Errors
-    /// The errors of [`swap`](Self::swap), and [`Error::InvalidArgument`] if the value cannot be decoded as `T`. After
-    /// a timeout the change may still take effect, so a second update could apply it twice.
+    /// The errors of [`swap`](Self::swap), and [`Error::InvalidArgument`] if the value is
+    /// [undecodable](Error::is_undecodable) as `T`. After a timeout the change may still take effect, so a second
+    /// update could apply it twice.
     pub fn update<'a, T: Serialize + DeserializeOwned>(
         &self,
         key: impl IntoKey,
         mut change: impl FnMut(Option<T>) -> T + Send + 'a,
     ) -> Update<'a> {
-        let change = move |old: Option<&Found>| Value::new(&change(old.map(Found::value).transpose()?));
-        Update {
-            caller: self.caller(),
-            target: Target::new(key.into_key()),
-            change: Box::new(change),
-            leases: Vec::new(),
-            sliding: None,
-        }
+        let change = move |old: Option<&Found>, form| {
+            Value::successor(&change(old.map(Found::value).transpose()?), old.map(Found::cbor), form)
+        };
+        Update::new(self, key.into_key(), Box::new(change))
     }
 }
 
@@ -154,7 +154,7 @@ impl IntoFuture for Swap {
     }
 }
 
-type Change<'a> = Box<dyn FnMut(Option<&Found>) -> Result<Value, Error> + Send + 'a>;
+type Change<'a> = Box<dyn FnMut(Option<&Found>, Form) -> Result<Value, Error> + Send + 'a>;
 
 /// A read-modify-write and its options. Created by [`Cluster::update`].
 ///
@@ -165,14 +165,27 @@ pub struct Update<'a> {
     caller: Caller,
     target: Target,
     change: Change<'a>,
+    form: Form,
     /// Applied to each put, because every put needs leases that are named after its own request.
     leases: Vec<Box<dyn Fn(Put) -> Put + Send>>,
     sliding: Option<Sliding>,
 }
 
-impl Update<'_> {
+impl<'a> Update<'a> {
+    pub(super) fn new(cluster: &Cluster, key: Result<Key, Error>, change: Change<'a>) -> Self {
+        let (caller, target) = (cluster.caller(), Target::new(key));
+        Self { caller, target, change, form: Form::AsStored, leases: Vec::new(), sliding: None }
+    }
+
     timeout_method!(caller);
     bucket_method!(target.bucket);
+
+    /// Writes addresses, UUIDs and the integer keys of maps as text, as JSON does, even if the old value has none.
+    ///
+    /// By default they are text only if the old value has one of them as text.
+    pub fn human_readable(self) -> Self {
+        Self { form: Form::Text, ..self }
+    }
 
     /// See [`Put::bound_to`].
     pub fn bound_to(self, session: &Session) -> Self {
@@ -226,7 +239,7 @@ impl Update<'_> {
         let id = call.key_id(self.target.clone())?;
         let limit = call.cluster.shared.settings.max_value;
         let mut change = |old: Option<&Found>| {
-            (self.change)(old)
+            (self.change)(old, self.form)
                 .and_then(|value| check_size("value", value.cbor().len(), limit).map(|()| value))
         };
         if let Some(sliding) = self.sliding {
