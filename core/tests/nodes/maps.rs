@@ -103,26 +103,29 @@ fn dropping_the_last_map_lets_the_node_stop() {
 }
 
 #[test]
-fn continues_after_an_overload() {
-    let mut fleet = Fleet::new(Settings { max_requests: 4, ..Settings::default() }, 1, &[1, 2, 3]);
-    let (reader, writer) = (fleet.node(1), fleet.node(2));
-    fleet.world.run(writer.set("n/a", 1)).unwrap();
-    let map = fleet.world.run(reader.watch_map::<u32>("n/")).unwrap();
+fn lists_again_after_an_overload() {
+    const MAX_REQUESTS: usize = 4;
+    let settings = Settings { max_requests: MAX_REQUESTS, ..Settings::default() };
+    let mut fleet = Fleet::new(settings, 1, &[1, 2, 3, OBSERVER]);
+    let seats = [1, 2, 3].map(|seat| fleet.node(seat));
+    fleet.world.run(seats[0].set("n/a", 1)).unwrap();
+    let map = fleet.world.run(fleet.node(OBSERVER).watch_map::<u32>("n/")).unwrap();
     assert_eq!(contents(&map), r#"{"n/a": 1}"#);
-    // Each of these calls takes the place of a request that ends, for a few seconds.
-    for n in 0..8 {
-        let reader = reader.clone();
-        fleet.world.begin(async move {
-            for _ in 0..2_000 {
-                if !matches!(reader.get(n).wait().timeout(5 * SECOND).await, Err(Error::Overloaded { .. })) {
-                    return;
-                }
-            }
-        });
+
+    for seat in ["1", "2", "3"] {
+        fleet.world.network.cut(seat, &OBSERVER.to_string());
+        fleet.world.network.cut(&OBSERVER.to_string(), seat);
     }
-    fleet.world.run(writer.set("n/b", 2)).unwrap();
+    fleet.world.pass(20 * SECOND);
+    fleet.world.run(seats[0].set("n/b", 2)).unwrap();
+    fleet.world.run(seats[0].erase("n/a")).unwrap();
+    for seat in seats.iter().cycle().take(seats.len() * MAX_REQUESTS) {
+        fleet.world.begin(seat.get("never").wait().timeout(20 * SECOND));
+    }
     fleet.world.pass(SECOND);
-    fleet.world.run(writer.erase("n/a")).unwrap();
+    fleet.world.network.heal();
+    fleet.world.pass(15 * SECOND);
+    assert_eq!(contents(&map), r#"{"n/a": 1}"#);
     fleet.world.pass(10 * SECOND);
     assert_eq!(contents(&map), r#"{"n/b": 2}"#);
 }

@@ -111,3 +111,26 @@ impl Drop for LeaveOnDrop<'_> {
         });
     }
 }
+
+#[cfg(all(test, feature = "disk"))]
+mod tests {
+    use std::sync::{Arc, mpsc};
+
+    use futures::FutureExt;
+
+    use super::*;
+    use crate::native;
+
+    #[tokio::test]
+    async fn waits_only_for_its_own_cancelled_work() {
+        let [attempt, other] = [1, 2].map(|seat| Attempt::of(&native("cancelled").seat(seat)));
+        let ((resume, resumed), directory) = (mpsc::channel(), Arc::new(()));
+        let locked = Arc::clone(&directory);
+        assert!(attempt.blocking(move || resumed.recv().map(|()| locked)).now_or_never().is_none());
+        assert!(attempt.wait_for_cancelled().now_or_never().is_none());
+        assert!(other.wait_for_cancelled().now_or_never().is_some());
+        resume.send(()).unwrap();
+        attempt.wait_for_cancelled().await;
+        assert_eq!(Arc::strong_count(&directory), 1);
+    }
+}
