@@ -101,8 +101,8 @@ pub use api::{
     Backup, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, CreateBucket, DropBucket, Erase,
     ErasePrefix, EraseReport, Erasure, Expiry, Found, Get, GetOr, IntoKey, IntoValue, Keys, Listed, Messages,
     Monitor, NoTimer, OpenSession, Owner, PrefixEvent, PrefixMap, Put, Received, RegisterKey, Registration,
-    SendMessage, Session, SessionCall, State, StatusCall, Statuses, Swap, Update, UpdateIf, Watch, WatchMap,
-    WatchPrefix, Watched, WithQuorum,
+    SendMessage, Session, SessionCall, State, StatusCall, Statuses, Swap, Update, UpdateIf, UpgradeCall,
+    Watch, WatchMap, WatchPrefix, Watched, WithQuorum,
 };
 pub use codec::Malformed;
 pub use deprecated::root::*;
@@ -115,8 +115,8 @@ pub use transport::Transport;
 pub use types::{
     Ballot, Bootstrap, Bucket, CallId, ClusterId, Counters, Effect, Entry, Epoch, Error, Generation, Grant,
     Incarnation, Key, KeyId, KeyVersion, Lease, Loss, NextRoster, NodeId, Opening, Register, RequestId,
-    Roster, Round, SavedKey, Seat, SeatState, SeatStatus, Seated, Seats, SessionId, SessionInfo,
-    SessionState, Stamp, Status, StoreId, SwapId, Usage, Value, quorum,
+    Roster, Round, SavedKey, Seat, SeatRelease, SeatState, SeatStatus, Seated, Seats, SessionId, SessionInfo,
+    SessionState, Stamp, Status, StoreId, SwapId, Upgrade, Usage, Value, quorum,
 };
 #[doc(hidden)]
 pub use types::{Comparison, Finding, Health, Severity};

@@ -462,7 +462,7 @@ fn swaps_write_their_bytes() {
     if let Some(path) = std::env::var_os("PAXOSKV_WRITE_GOLDEN_SWAPS") {
         std::fs::write(path, &written).unwrap();
     }
-    assert_eq!(written, include_str!("golden-store-7-swaps.txt"), "the records of swaps have changed");
+    assert_eq!(written, include_str!("golden-store-8-swaps.txt"), "the records of swaps have changed");
 }
 
 /// A cluster of one puts one erasable key; what is then in its store, in the order of keys.
@@ -475,7 +475,7 @@ fn a_store_has_its_bytes() {
     }
     assert_eq!(
         written,
-        include_str!("golden-store-7.txt"),
+        include_str!("golden-store-8.txt"),
         "the disk format has changed: raise FORMAT, or change it back"
     );
 }
@@ -536,6 +536,13 @@ fn a_store_with_receipts_in_bitmaps_opens() {
 fn a_store_with_receipts_that_name_no_key_opens() {
     let swapped = include_str!("golden-store-lanes.txt").lines().take(5);
     let answer = peek(include_str!("golden-store.txt").lines().chain(swapped));
+    assert!(matches!(answer, Some(Outcome::Value { entry, .. }) if entry.revision() == 1));
+}
+
+#[test]
+fn a_store_of_record_format_7_opens() {
+    let swapped = include_str!("golden-store-7-swaps.txt").lines().take(5);
+    let answer = peek(include_str!("golden-store-7.txt").lines().chain(swapped));
     assert!(matches!(answer, Some(Outcome::Value { entry, .. }) if entry.revision() == 1));
 }
 

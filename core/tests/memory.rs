@@ -169,7 +169,7 @@ fn short_lived_clients_leave_no_memory_at_seats_or_spares() {
         (world.closed, world.with_quorum, world.without_quorum) = Default::default();
         ALLOCATOR.current_usage()
     });
-    assert_eq!(world.format(4), 7, "the spare has dropped no receipt");
+    assert_eq!(world.format(4), 8, "the spare has dropped no receipt");
     let growth = usage[1].saturating_sub(usage[0]) as u64;
     println!("{CLIENTS} clients leave {growth} bytes");
     assert!(growth < 8 * CLIENTS);

@@ -216,8 +216,20 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         let setup = Setup { cluster: plan.cluster, cluster_size, seat, settings, entropy };
         let (dial, is_spare) = (plan.dial, plan.spare);
         let survey = plan.survey.filter(|_| is_spare || seat.is_none()).map(|start| start(&setup, &dial));
-        let driver =
-            Driver { setup, quota, storage, transport, timer, commands, published, dial, is_spare, survey };
+        let after_epoch = seat.map(|_| cluster.counter_eraser());
+        let driver = Driver {
+            setup,
+            quota,
+            storage,
+            transport,
+            timer,
+            commands,
+            published,
+            dial,
+            is_spare,
+            survey,
+            after_epoch,
+        };
         Ok((cluster, driver.run()))
     }
 }

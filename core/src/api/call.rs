@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use futures::channel::oneshot;
+use futures::future::select_all;
 use tracing::level_filters::LevelFilter;
 use tracing::{Instrument, Span, debug, debug_span};
 
@@ -16,6 +17,24 @@ use crate::wire::{Op, Outcome, Version};
 
 /// The future of a call. Boxed to avoid duplicating its code in every caller.
 pub(crate) type BoxFuture<T> = Pin<Box<dyn Future<Output = Result<T, Error>> + Send>>;
+
+/// The most steps that [`all`] runs at once. Each occupies one of the node's requests.
+const MAX_CONCURRENT: usize = 64;
+
+/// Runs steps concurrently, until all have succeeded or one has failed.
+pub(crate) async fn all<F: Future<Output = Result<(), Error>> + Unpin>(
+    mut steps: impl Iterator<Item = F>,
+) -> Result<(), Error> {
+    let mut running = Vec::new();
+    loop {
+        running.extend(steps.by_ref().take(MAX_CONCURRENT - running.len()));
+        if running.is_empty() {
+            return Ok(());
+        }
+        let (result, _, others) = select_all(running).await;
+        running = result.map(|()| others)?;
+    }
+}
 
 /// How long a call may take.
 #[derive(Clone, Copy)]
@@ -183,6 +202,22 @@ impl Call {
         }
     }
 
+    /// Ends a lease without waiting, whatever becomes of this call.
+    pub(crate) fn end_in_background(&self, lease: Lease) {
+        // If the driver has stopped, the node's sessions end anyway.
+        self.cluster.shared.send(Command::End(lease)).ok();
+    }
+
+    /// Whether the call's deadline has passed.
+    pub(crate) fn is_due(&self) -> bool {
+        self.due.at().is_some_and(|due| due <= self.cluster.now())
+    }
+
+    /// Resolves at the call's deadline, or when the node stops.
+    pub(crate) async fn timed_out(&self) -> Error {
+        self.cluster.shared.time_out(self.due).await
+    }
+
     /// Waits for the end of a lease.
     pub(crate) async fn ended(&self, lease: &Lease) -> Result<(), Error> {
         match self.run(Op::Watch { id: lease.end(), after: Version::default() }).await? {
@@ -215,7 +250,10 @@ impl Call {
     pub(super) fn key_id(&self, target: Target) -> Result<KeyId, Error> {
         let is_system = target.bucket.as_ref().is_ok_and(Bucket::is_system);
         let id = KeyId::new(target.bucket?, target.key?);
-        check_size("key", id.key().len(), self.cluster.shared.settings.max_key)?;
+        let limit = self.cluster.shared.settings.max_key;
+        if !id.fits(limit) {
+            check_size("key", id.key().len(), limit)?;
+        }
         if !is_system {
             self.cluster.shared.key_warnings.check(id.key(), &self.cluster);
         }
@@ -264,6 +302,11 @@ pub(super) fn unexpected(outcome: &Outcome) -> Error {
 }
 
 impl Cluster {
+    /// Reads the node's wall clock, in milliseconds since the Unix epoch.
+    pub(crate) fn unix_ms(&self) -> u64 {
+        self.shared.published.unix_ms()
+    }
+
     /// Reads the node's steady clock.
     pub(crate) fn now(&self) -> Duration {
         self.shared.published.now()

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 
 use crate::codec::{deserialize, display};
 use crate::rules::Rules;
-use crate::types::{Entry, Error, Generation, Key, KeyVersion, Lease, SessionId, Value};
+use crate::types::{Entry, Error, Generation, Key, KeyVersion, Lease, RequestId, SessionId, Value};
 use crate::wire::Version;
 
 /// A key's value, with its generation and leases.
@@ -36,6 +36,14 @@ impl Found {
     /// Returns a copy with the value replaced.
     pub(crate) fn with_answer(&self, value: Value) -> Self {
         Self::new(self.key.clone(), Entry { value, ..self.entry.clone() }, self.generation)
+    }
+
+    /// Presents a mutable entry as the write-once entry of a claim, which was put at `unix_ms`.
+    pub(crate) fn as_claim(&self, value: Value, unix_ms: u64) -> Self {
+        let Entry { mut leases, request, .. } = self.entry.clone();
+        leases.retain(|lease| *lease != Lease::own_latch(request));
+        let entry = Entry { value, leases, request: RequestId::at(unix_ms, request.0) };
+        Self::new(self.key.clone(), entry, self.generation)
     }
 
     /// Replaces the generation with a derived fencing token.
@@ -118,7 +126,7 @@ pub struct State {
 
 impl State {
     /// Orders the states of one key.
-    pub(super) fn position(&self) -> (Version, Option<u64>) {
+    pub(crate) fn position(&self) -> (Version, Option<u64>) {
         (self.version(), self.found.as_ref().and_then(Found::revision))
     }
 

@@ -10,7 +10,7 @@
 //! `builder` constructs a node. `call` has what all calls share: deadlines, cancellation and requests to the driver.
 //! `argument` and `owned` convert their arguments, `found` has the results of reads, and `ambiguous_keys` warns about
 //! keys that another language would encode differently. `admission` lets the host refuse writes. `registration` keeps a
-//! key registered, in a `background` task.
+//! key registered, in a `background` task. `lock_counters` erases what idle locks have left.
 
 mod admin;
 #[cfg(feature = "admission")]
@@ -24,6 +24,7 @@ pub(crate) mod call;
 mod fallback;
 mod found;
 mod keys;
+mod lock_counters;
 mod message;
 mod nonces;
 mod owned;
@@ -47,6 +48,7 @@ use crate::types::{Bucket, Counters, Error, RequestId, SessionId};
 pub use admin::backup::Backup;
 pub use admin::roster::ChangeSeats;
 pub use admin::status::{StatusCall, Statuses};
+pub use admin::upgrade::UpgradeCall;
 #[cfg(feature = "admission")]
 pub use admission::PendingWrite;
 use ambiguous_keys::KeyWarnings;
@@ -68,6 +70,7 @@ pub use keys::listing::{Keys, Listed};
 pub use keys::put::Put;
 pub use keys::swap::{Swap, Update};
 pub use keys::update_if::UpdateIf;
+pub(crate) use keys::write::set_from;
 pub use message::{CallMember, Messages, Received, SendMessage};
 pub use registration::{RegisterKey, Registration};
 pub(crate) use session::attached::{Attached, release_opener};
@@ -484,11 +487,11 @@ impl Cluster {
     }
 
     /// Returns a timestamped ID for a request that no lease is named after.
-    fn new_request(&self) -> RequestId {
+    pub(crate) fn new_request(&self) -> RequestId {
         RequestId::at(self.shared.published.unix_ms(), self.random())
     }
 
-    fn random(&self) -> [u8; 16] {
+    pub(crate) fn random(&self) -> [u8; 16] {
         self.shared.random.lock().unwrap_or_else(PoisonError::into_inner).name()
     }
 }

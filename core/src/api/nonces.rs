@@ -107,6 +107,11 @@ impl Call {
         supply.lasting.wrapping_sub(1).to_be_bytes()
     }
 
+    /// A random number that stays the same while this node runs.
+    pub(crate) fn node_number(&self) -> u64 {
+        (self.cluster.shared.nonces.supply().lasting >> 64) as u64
+    }
+
     /// Moves to a new prefix. Ending a made-up session ID can make an issuer's next nonces look old, and so perish.
     pub(super) fn change_nonces(&self) {
         let own = first_perishable(self.cluster.random(), true);

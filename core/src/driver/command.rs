@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 
-use crate::types::{CallId, Error, Lease, SessionId, StoreId};
+use crate::types::{CallId, Epoch, Error, Lease, SessionId, StoreId};
 use crate::wire::{Op, Outcome};
 
 /// A call's deadline, by the node's timer. It is computed when the call starts, and applies to all its steps.
@@ -36,6 +36,9 @@ impl Deadline {
 
 /// Background work of a handle, which the driver polls.
 pub(crate) type Task = futures::future::BoxFuture<'static, ()>;
+
+/// Creates the work that follows the start of an epoch.
+pub(crate) type AfterEpoch = Box<dyn Fn(Epoch) -> Task + Send>;
 
 pub(crate) enum Command {
     Call {

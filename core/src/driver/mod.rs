@@ -36,7 +36,7 @@ use futures::future::{Fuse, FusedFuture};
 use futures::{FutureExt, StreamExt};
 use tracing::{info, warn};
 
-pub(crate) use command::{Command, Deadline, Task};
+pub(crate) use command::{AfterEpoch, Command, Deadline, Task};
 #[cfg(not(target_family = "wasm"))]
 use log_span::LogName;
 pub(crate) use published::{Published, Topic, Waiting};
@@ -64,6 +64,7 @@ pub(crate) struct Driver<S, T, C> {
     pub(crate) dial: Vec<String>,
     pub(crate) is_spare: bool,
     pub(crate) survey: Option<Box<dyn survey::Gate>>,
+    pub(crate) after_epoch: Option<AfterEpoch>,
 }
 
 /// Marks the node as closed however the driver ends, including by being dropped.
@@ -111,7 +112,8 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         }
         self.transport.dial(&self.dial);
         let mut commands = self.commands.fuse();
-        let mut node = Running::new(replica, self.transport, &self.timer, self.published, self.survey);
+        let mut node =
+            Running::new(replica, self.transport, &self.timer, self.published, self.survey, self.after_epoch);
         let mut storage = Some(self.storage);
         let mut applying = pin!(Fuse::terminated());
         let mut sleeping = pin!(Fuse::terminated());

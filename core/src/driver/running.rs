@@ -10,7 +10,7 @@ use futures::channel::oneshot;
 use futures::stream::FuturesUnordered;
 use tracing::{debug, error, info};
 
-use super::command::{Command, Task};
+use super::command::{AfterEpoch, Command, Task};
 use super::pending::{Awaits, Pending, Reply};
 use super::published::Published;
 use super::survey::Gate;
@@ -18,7 +18,7 @@ use crate::replica::{Input, Liveness, Output, Replica};
 use crate::storage::{Batch, Storage, StorageError};
 use crate::timer::{Moment, Timer, earlier};
 use crate::transport::{Event, Transport};
-use crate::types::{Counters, Error, Status};
+use crate::types::{Counters, Epoch, Error, Status};
 
 /// How often the storage is asked for its default quota.
 const QUOTA_INTERVAL: Duration = Duration::from_secs(1);
@@ -47,6 +47,9 @@ pub(super) struct Running<'a, T, C> {
     survey: Option<Box<dyn Gate>>,
     finished_survey: Option<Box<dyn Gate>>,
     tasks: FuturesUnordered<Task>,
+    after_epoch: Option<AfterEpoch>,
+    /// The latest epoch in which this node has seen a quorum.
+    epoch: Epoch,
     /// Dropped sessions, to be unpublished at the end of this cycle.
     unused: Vec<u64>,
     /// Callers waiting for `leave` to complete.
@@ -74,6 +77,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         timer: &'a C,
         published: Arc<Published>,
         survey: Option<Box<dyn Gate>>,
+        after_epoch: Option<AfterEpoch>,
     ) -> Self {
         published.set_store(replica.store_id());
         Self {
@@ -85,6 +89,8 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             survey,
             finished_survey: None,
             tasks: FuturesUnordered::new(),
+            after_epoch,
+            epoch: Epoch(0),
             unused: Vec::new(),
             leaving: Vec::new(),
             is_leaving: false,
@@ -354,6 +360,10 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         if line != self.logged {
             info!("{line}");
             self.logged = line;
+        }
+        if status.quorum && status.epoch > self.epoch {
+            self.epoch = status.epoch;
+            self.after_epoch.iter().for_each(|start| self.tasks.push(start(status.epoch)));
         }
         self.published.set_status(status);
     }

@@ -1,96 +1,91 @@
-//! Reads a lock's holders from its keys. The module `shared` explains gates and places.
+//! Reads the holders of locks from their keys.
 
+use super::gate::{gate, is_waiting_at, name_of_gate, writer_at_gate};
+use super::line::entry::{self, Capacity, Queued, admitted};
 use crate::api::call::Call;
-use crate::api::{Consistency, Found, Listed, State};
-use crate::codec::{Reader, Writer};
-use crate::types::{Bucket, Error, Generation, Key, KeyId, Value};
-use crate::wire::Version;
+use crate::api::{Found, Listed};
+use crate::codec::Reader;
+use crate::types::{Error, Key, KeyId};
+use crate::wire::{Op, Version};
 
-/// The system bucket for locks.
-pub(super) const BUCKET: &str = "$lock";
-
-pub(super) fn gate(name: &str) -> Result<KeyId, Error> {
-    Ok(KeyId::new(Bucket::system(BUCKET), Key::new(&(name,))?))
+/// The requests for a claim that hold it, or may be about to.
+#[derive(PartialEq, Eq)]
+pub(super) struct Holders {
+    /// The states of the claim's key and gate. Every grant changes one of them, or `entries`.
+    states: [(Version, Option<u64>); 2],
+    /// Each has its fencing token as generation, except for those that are erasable: they have no token yet.
+    pub(super) entries: Vec<Found>,
 }
 
-/// A place of a shareable lock, and its holder's entry.
-pub(super) struct Place {
-    pub(super) number: u64,
-    pub(super) found: Found,
-}
-
-pub(super) fn place(name: &str, number: u64) -> Result<KeyId, Error> {
-    Ok(KeyId::new(Bucket::system(BUCKET), Key::new(&(name, number))?))
-}
-
-/// Reads the places that are taken, in order.
-pub(super) async fn places(call: &Call, name: &str, consistency: Consistency) -> Result<Vec<Place>, Error> {
-    let mut places: Vec<Place> = Vec::new();
-    loop {
-        let next = places.last().map_or(0, |last| last.number.saturating_add(1));
-        let range = (place(name, next)?.to_key(), place(name, u64::MAX)?.to_key());
-        let (page, more) = call.range(Bucket::system(BUCKET), range, consistency).await?;
-        for Listed { key, found } in page {
-            let mut key = Reader::new(key.cbor());
-            let number = key.array_of(2).and_then(|()| key.text()).and_then(|_| key.uint());
-            places.extend(number.ok().map(|number| Place { number, found }));
+impl Holders {
+    /// Reads those of the claim `name`, whose key is `id`.
+    pub(super) async fn read(call: &Call, id: &KeyId, name: &str) -> Result<Self, Error> {
+        let own = call.state(Op::Get { id: id.clone() }).await?;
+        let mut holders = Self { states: [own.position(), Default::default()], entries: Vec::new() };
+        let Some(found) = own.found else { return Ok(holders) };
+        if found.owner().is_some() {
+            holders.entries.push(found);
+            return Ok(holders);
         }
-        if !more {
-            return Ok(places);
+        if found.entry().is_permanent() {
+            let gate = call.state(Op::Get { id: gate(name)? }).await?;
+            holders.states[1] = gate.position();
+            holders.entries.extend(gate.found.map(|found| writer_at_gate(&found).unwrap_or(found)));
         }
+        let line = entry::list(call, name, false).await?;
+        holders.entries.extend(admitted(&line).iter().map(Queued::as_holder));
+        holders.entries.extend(line.into_iter().filter(|it| it.ticket().is_none()).map(|it| it.found));
+        Ok(holders)
     }
 }
 
-/// Returns the entry in a lock's gate, whose `state` is given, and reads those in its places from a quorum. Each has
-/// its fencing token as generation, except for a shared request at the gate.
-pub(super) async fn holders(call: &Call, name: &str, state: State) -> Result<Vec<Found>, Error> {
-    if state.version() == Version::default() {
-        return Ok(Vec::new());
+/// Whether the entry of a key is a request for a lock that it does not hold.
+pub(super) async fn is_waiting(call: &Call, id: &KeyId) -> Result<bool, Error> {
+    let Some(name) = id.line_name() else { return is_waiting_at(call, id).await };
+    let line = entry::list(call, name, false).await?;
+    Ok(entry::holders(&line).iter().all(|holder| holder.key.cbor() != id.key()))
+}
+
+/// Turns the lock bucket's keys into holders, with the lock's name as key and the fencing token as generation.
+pub(super) fn list_holders(keys: &mut Vec<Listed>, has_more: bool) -> Vec<Listed> {
+    list(keys, has_more, true)
+}
+
+/// Like `list_holders`, without the exclusive ones.
+pub(super) fn list_sharers(keys: &mut Vec<Listed>, has_more: bool) -> Vec<Listed> {
+    list(keys, has_more, false)
+}
+
+fn list(keys: &mut Vec<Listed>, has_more: bool, with_exclusive: bool) -> Vec<Listed> {
+    let (mut holders, mut listed) = (Vec::new(), 0);
+    let is_same_line =
+        |a: &Listed, b: &Listed| name_of_line(a).is_some() && name_of_line(a) == name_of_line(b);
+    for group in keys.chunk_by(is_same_line) {
+        let mut add =
+            |name: &str, found| holders.extend(Key::new(name).ok().map(|key| Listed { key, found }));
+        let first = &group[0];
+        match (name_of_line(first), name_of_gate(first.key.cbor())) {
+            // The line may continue on the next page.
+            (Some(_), _) if has_more && listed + group.len() == keys.len() => break,
+            (Some(name), _) => {
+                for holder in entry::holders(&entry::in_order(group.to_vec())) {
+                    if with_exclusive || holder.wish.capacity != Capacity::EXCLUSIVE {
+                        add(name, holder.as_holder());
+                    }
+                }
+            }
+            _ if !with_exclusive => {}
+            (None, Some(name)) => writer_at_gate(&first.found).into_iter().for_each(|found| add(name, found)),
+            (None, None) => holders.extend(first.found.owner().map(|_| first.clone())),
+        }
+        listed += group.len();
     }
-    let at_gate = gate(name)?.to_key();
-    let at_gate = state.found.map(|found| with_token(at_gate, found));
-    Ok(at_gate.into_iter().chain(sharers(call, name).await?).collect())
+    keys.drain(..listed);
+    holders
 }
 
-/// Reads the entries in a lock's places.
-pub(super) async fn sharers(call: &Call, name: &str) -> Result<Vec<Found>, Error> {
-    let places = places(call, name, Consistency::Quorum).await?.into_iter();
-    places.map(|Place { number, found }| Ok(with_token(place(name, number)?.to_key(), found))).collect()
-}
-
-fn with_token(key: Key, found: Found) -> Found {
-    holder(Listed { key, found: found.clone() }).map_or(found, |held| held.found)
-}
-
-/// Encodes `[number, holder]`. The holder's fencing token is derived from `number`.
-pub(super) fn with_number(number: u64, holder: &Value) -> Result<Value, Error> {
-    let mut both = Writer::new();
-    both.array(2);
-    both.uint(number);
-    both.raw(holder.cbor());
-    Value::from_cbor(both.finish())
-}
-
-/// Converts an entry of the lock bucket to a holder, with the lock's name as key and the fencing token as generation.
-pub(super) fn holder(listed: Listed) -> Option<Listed> {
+/// The lock in whose line or places a key is.
+fn name_of_line(listed: &Listed) -> Option<&str> {
     let mut key = Reader::new(listed.key.cbor());
-    let is_gate = match key.array() {
-        Ok(1) => true,
-        Ok(2) => false,
-        // The lock's own key: either an exclusive holder, or the permanent marker of a shareable lock.
-        _ => return listed.found.owner().is_some().then_some(listed),
-    };
-    let mut both = Reader::new(listed.found.cbor());
-    both.array_of(2).ok()?;
-    let number = both.uint().ok()?;
-    let token = if is_gate { number.saturating_add(listed.found.generation().0) } else { number };
-    let holder = Value::from_cbor(listed.found.cbor().get(both.position()..)?).ok()?;
-    let is_entering = listed.found.entry().is_erasable();
-    let found = listed.found.with_answer(holder).with_token(Generation(token));
-    (!is_entering).then_some(Listed { key: Key::new(key.text().ok()?).ok()?, found })
-}
-
-/// Like `holder`, but only for shared holders.
-pub(super) fn sharer(listed: Listed) -> Option<Listed> {
-    Reader::new(listed.key.cbor()).array_of(2).ok().and_then(|()| holder(listed))
+    key.array_of(2).and_then(|()| key.text()).ok()
 }

@@ -8,7 +8,7 @@ use futures::future::{Either, select};
 
 use super::tenure::Tenure;
 use crate::api::call::Call;
-use crate::api::{Chosen, Messages, Put, Session};
+use crate::api::{Chosen, Found, Messages, Put, Session};
 use crate::driver::Deadline;
 use crate::types::{Effect, Error, Generation, Grant, Lease, Loss, SessionId, SessionState};
 
@@ -177,8 +177,10 @@ pub(super) use holding;
 /// The outcome of one acquisition attempt.
 pub(super) enum Try {
     Granted(Holding),
-    /// Someone else holds it.
-    Taken(Chosen),
+    /// The key has another entry. The attempt's session comes along if it can serve the next step.
+    Taken(Found, Option<Session>),
+    /// Someone else holds the claim, and the request does not wait.
+    Declined,
     /// The attempt's session was suspended or ended.
     Interrupted,
 }
@@ -217,6 +219,8 @@ pub(super) async fn try_for(call: &Call, tenure: &Tenure, opened: &Opened, put: 
     tenure.enter(call).await;
     *opened.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.own_lease());
     let put = put.bound_to(&session).due(call.due);
+    // A put that has found a counter can still win once that is erased. The next attempt must not wait for its entry.
+    let put = tenure.request_id(call).into_iter().fold(put, Put::with_request);
     #[cfg(feature = "broken-rules")]
     if !crate::rules::Rules::of_thread().check_before_grant() {
         let chosen = put.await?;
@@ -226,7 +230,7 @@ pub(super) async fn try_for(call: &Call, tenure: &Tenure, opened: &Opened, put: 
     let Some(chosen) = put_unless_lost(&session, grant, put).await? else { return Ok(Try::Interrupted) };
     Ok(match verdict(grant, session.state(), chosen.won()) {
         Verdict::Granted => Try::Granted(Holding { session, grant, token: chosen.generation() }),
-        Verdict::Taken => Try::Taken(chosen),
+        Verdict::Taken => Try::Taken(chosen.found().clone(), Some(session)),
         Verdict::Interrupted => Try::Interrupted,
     })
 }
@@ -248,7 +252,7 @@ pub(super) async fn put_unless_lost(
     }
 }
 
-/// Retries until an attempt is not interrupted. A queued put is then either granted or has found a permanent entry.
+/// Retries until an attempt is not interrupted. A queued put is then either granted or has found a marker or counter.
 pub(super) async fn wait_for(call: &Call, tenure: &Tenure, opened: &Opened, put: Put) -> Result<Try, Error> {
     loop {
         match try_for(call, tenure, opened, put.clone()).await? {

@@ -3,16 +3,16 @@
 use std::future::IntoFuture;
 use std::pin::pin;
 
-use super::holders::{BUCKET, holder, sharer};
-use super::holding::{Holding, Try, holding};
+use super::holders::{list_holders, list_sharers};
+use super::holding::{Holding, holding};
+use super::line::entry::Capacity;
 use super::release::release;
-use super::shared::Shareable;
-use super::taking::{Otherwise, request, take};
+use super::request::Request;
+use super::taking::{Otherwise, request};
 use super::tenure::{Latch, Tenure, tenure_methods};
-use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method};
-use crate::api::{Cluster, IntoValue, Keys, Put};
-use crate::types::{Bucket, Error, Generation, Key, KeyId, SessionId, Value};
-use crate::wire::Turn;
+use crate::api::call::{BoxFuture, Caller, due_method, timeout_method};
+use crate::api::{Cluster, IntoValue, Keys};
+use crate::types::{Bucket, Error, Generation, Key, KeyId, LOCKS, SessionId, Value};
 
 holding! {
     /// A held lock. Created by awaiting [`Cluster::lock`].
@@ -32,15 +32,16 @@ pub struct Lock {
     name: String,
     holder: Result<Value, Error>,
     shared: bool,
+    limit: Option<u32>,
     pub(super) tenure: Tenure,
 }
 
 impl Cluster {
     /// Acquires the named cluster-wide lock, waiting until it is free.
     ///
-    /// The lock is exclusive unless you request it as [`shared`](Lock::shared). It is held until the [`LockGuard`] is
-    /// released or dropped, or the lock is lost. It is not reentrant: a second request from the same node waits like
-    /// any other.
+    /// The lock is exclusive unless you request it as [`shared`](Lock::shared) or with a [`limit`](Lock::limit). It is
+    /// held until the [`LockGuard`] is released or dropped, or the lock is lost. It is not reentrant: a second request
+    /// from the same node waits like any other.
     ///
     /// Waiters get the lock in order of arrival, whichever nodes they use. There is no polling and no thundering herd.
     /// Dropping the future leaves the queue.
@@ -85,6 +86,7 @@ impl Cluster {
             name: name.into(),
             holder: Value::new(&true),
             shared: false,
+            limit: None,
             tenure: Tenure::default(),
         }
     }
@@ -92,15 +94,15 @@ impl Cluster {
     /// Lists the held locks, with the guarantees of [`keys`](Self::keys).
     ///
     /// In each item, the key is the lock's name, the value is the holder's [description](Lock::held_by), the generation
-    /// is its fencing token, and the owner is its session. A [shared](Lock::shared) lock appears once per holder. An
-    /// exclusive request that is waiting for shared holders to leave also appears.
+    /// is its fencing token, and the owner is its session. A shared or counting lock appears once per holder.
     pub fn locks(&self) -> Keys {
-        self.keys("").library(BUCKET).meaning(holder)
+        self.keys("").library(LOCKS).meaning(list_holders)
     }
 
-    /// Like [`locks`](Self::locks), but lists only the [shared](Lock::shared) holders.
+    /// Like [`locks`](Self::locks), but lists only the holders of [shared](Lock::shared) and [counting](Lock::limit)
+    /// locks.
     pub fn shared_locks(&self) -> Keys {
-        self.keys("").library(BUCKET).meaning(sharer)
+        self.keys("").library(LOCKS).meaning(list_sharers)
     }
 }
 
@@ -123,9 +125,22 @@ impl Lock {
     /// holders overlap, a resource should reject a reader's token only if an *exclusive* holder has presented a higher
     /// one.
     ///
-    /// Once a lock has been requested in shared mode, every later acquisition of it takes extra round trips.
+    /// Every request for a lock that was recently shared takes four round trips instead of one.
     pub fn shared(mut self) -> Self {
         self.shared = true;
+        self
+    }
+
+    /// Makes this a counting lock, or semaphore: at most `holders` hold it at once, each with its own fencing token.
+    ///
+    /// Requests are granted in order of arrival. If they name different limits, a request waits until it fits the
+    /// lowest among its own and those of all earlier requests that remain. So no holder's limit is ever exceeded. An
+    /// exclusive request has the limit 1, and a [shared](Self::shared) one has none.
+    ///
+    /// A limit of 0, or one on a shared request, is an [`Error::InvalidArgument`]. A limit above 1 is
+    /// [`Error::Unsupported`] until the cluster has [finished its upgrade](Cluster::finish_upgrade).
+    pub fn limit(mut self, holders: u32) -> Self {
+        self.limit = Some(holders);
         self
     }
 
@@ -139,7 +154,7 @@ impl Lock {
 
     /// Acquires the lock if it is available, and returns `None` instead of waiting for the holder.
     ///
-    /// A shared request succeeds unless an exclusive request holds the lock or is waiting for shared holders to leave.
+    /// A shared or counting request succeeds if there is room for it, and no earlier request is waiting.
     /// This still waits for a quorum, so consider setting a [`timeout`](Self::timeout).
     ///
     /// # Errors
@@ -150,16 +165,17 @@ impl Lock {
 
     /// Takes the lock from its current holders by ending their sessions.
     ///
-    /// Waiters keep their sessions. One may get the lock briefly and lose it, and a request [within](Self::bound_to) a
-    /// session may fail with [`Error::LeaseEnded`]. A request that has won counts as a holder, even if its client has
-    /// yet to hear of that. A holder within the same session as this request loses only the lock. If it
-    /// is [detached](LockGuard::detach) it is not notified, because the session can still be renewed.
+    /// Waiters keep their sessions, but those of a recently shared lock queue again. One may get the lock briefly and
+    /// lose it, and a request [within](Self::bound_to) a session may fail with [`Error::LeaseEnded`]. A request that
+    /// has won counts as a holder, even if its client has yet to hear of that. A holder within the same session as this
+    /// request loses only the lock. If it is [detached](LockGuard::detach) it is not notified, because the session can
+    /// still be renewed.
     ///
     /// The previous holder is [notified](LockGuard::lost) only afterwards, up to 10 s later, and one that is paused
     /// continues its work when it resumes. Steal only locks whose [fencing tokens](LockGuard::token) are checked.
     ///
     /// # Errors
-    /// The errors of [`Cluster::lock`], and [`Error::InvalidArgument`] if the request is [shared](Self::shared). That
+    /// The errors of [`Cluster::lock`], and [`Error::InvalidArgument`] if the request is shared or counting. That
     /// is also the error for a request within the holder's own [`LockGuard::session`], or within a holder's session
     /// that was opened over HTTP.
     pub async fn steal(self) -> Result<LockGuard, Error> {
@@ -179,51 +195,36 @@ impl Lock {
     /// # Errors
     /// The errors of [`Cluster::lock`].
     pub async fn release_for(self, session: SessionId, token: Option<Generation>) -> Result<bool, Error> {
-        release(&self.caller.begin(), BUCKET, &self.name, session, token).await
+        release(&self.caller.begin(), LOCKS, &self.name, session, token).await
     }
 
     /// Boxed to avoid duplicating the code in every caller.
     pub(super) fn run(mut self, otherwise: Otherwise) -> BoxFuture<Option<Holding>> {
         Box::pin(async move {
-            if self.shared && otherwise == Otherwise::Steal {
-                return Err(Error::invalid("cannot steal a lock in shared mode"));
-            }
+            let (capacity, holder) = (self.capacity(otherwise)?, self.holder.clone()?);
             let (call, claim) =
-                (self.caller.clone().begin(), KeyId::new(Bucket::system(BUCKET), Key::new(&self.name)?));
+                (self.caller.clone().begin(), KeyId::new(Bucket::system(LOCKS), Key::new(&self.name)?));
             self.tenure.line_up(&call, &claim);
-            request(&call, &self.tenure, claim, otherwise, pin!(self.take(&call, otherwise))).await
+            let (call, tenure) = (&call, &self.tenure);
+            let own = Request { call, tenure, name: &self.name, holder, capacity, otherwise };
+            request(call, tenure, claim, otherwise, pin!(own.acquire())).await
         })
     }
 
-    async fn take(&self, call: &Call, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
-        let holder = self.holder.clone()?;
-        let put = |holder: Value| call.cluster.put(&self.name, holder).library(BUCKET);
-        let taken = if self.shared {
-            self.tenure.enter(call).await;
-            make_shareable(put(Value::yes()).due(call.due), otherwise).await?
-        } else {
-            match take(call, &self.tenure, Key::new(&self.name)?, put(holder.clone()), otherwise).await? {
-                Try::Granted(holding) => return Ok(Some(holding)),
-                Try::Taken(taken) => taken,
-                Try::Interrupted => return Ok(None),
+    fn capacity(&self, otherwise: Otherwise) -> Result<Capacity, Error> {
+        let why = match (self.shared, self.limit) {
+            (false, None | Some(1)) => return Ok(Capacity::EXCLUSIVE),
+            (true, Some(_)) => "a lock cannot be both shared and limited: choose one",
+            (false, Some(0)) => "a lock's limit must be at least 1",
+            (true, None) if otherwise == Otherwise::Steal => "cannot steal a lock in shared mode",
+            (true, None) => return Ok(Capacity::Unlimited),
+            (false, Some(_)) if otherwise == Otherwise::Steal => {
+                "cannot steal a lock with a limit: omit the limit"
             }
+            (false, Some(holders)) => return Ok(Capacity::AtMost { holders }),
         };
-        if !taken.found().leases().is_empty() {
-            return Ok(None);
-        }
-        self.tenure.move_to_gate();
-        let first_token = taken.generation().0.saturating_add(1);
-        let lock = Shareable { call, tenure: &self.tenure, name: &self.name, holder, first_token };
-        if self.shared { lock.with_others(otherwise).await } else { lock.alone(otherwise).await }
+        Err(Error::invalid(why))
     }
-}
-
-/// Writes a permanent marker to the lock's key. Exclusive requests find it there and switch to the shared protocol.
-///
-/// It must not end a lease instead. If the first shared holder ended a lease to which all locks of this name were
-/// attached, that end could still be in flight when another client acquired the lock exclusively.
-fn make_shareable(put: Put, otherwise: Otherwise) -> Put {
-    if otherwise == Otherwise::GiveUp { put } else { put.in_turn(Turn::Last) }
 }
 
 /// Unwraps the result of a wait, which is `None` only if the lock can never be released.

@@ -2,7 +2,7 @@
 //!
 //! | Recipe | Result |
 //! |---|---|
-//! | [`Cluster::lock`] | A [`LockGuard`], either exclusive or [shared](Lock::shared) |
+//! | [`Cluster::lock`] | A [`LockGuard`], which is exclusive, [shared](Lock::shared) or [counting](Lock::limit) |
 //! | [`Cluster::election`] | A [`Leadership`], with a value that every node can read |
 //! | [`Cluster::register`] | A [`NameRegistration`], if the name is free |
 //! | [`Cluster::barrier`] | Resolves when all parties have arrived |
@@ -27,14 +27,16 @@ mod barrier;
 #[doc(hidden)]
 pub mod delegated;
 mod election;
+mod gate;
 mod holders;
 mod holding;
 mod intent;
+mod line;
 mod lock;
 mod loss_notice;
 mod name;
 mod release;
-mod shared;
+mod request;
 mod stealing;
 mod taking;
 mod tenure;

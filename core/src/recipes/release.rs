@@ -1,11 +1,10 @@
 //! Releasing a lock or leadership on behalf of a session, from any node.
 
-use super::holders::{gate, holders};
+use super::holders::Holders;
 use super::intent::withdraw;
 use crate::api::call::Call;
 use crate::api::{Found, release_opener};
 use crate::types::{Bucket, Error, Generation, Key, KeyId, SessionId};
-use crate::wire::{Op, Version};
 
 /// Ends the session's holds of the claim `name`, or only the one with `token`. Returns whether there was one.
 ///
@@ -18,7 +17,8 @@ pub(super) async fn release(
     token: Option<Generation>,
 ) -> Result<bool, Error> {
     let id = KeyId::new(Bucket::system(bucket), Key::new(name)?);
-    let (before, mut held) = read(call, &id, name).await?;
+    let before = Holders::read(call, &id, name).await?;
+    let mut held = before.entries.clone();
     // The session can end with the hold that opened it only once the others are gone.
     if let Some(opener) = held
         .iter()
@@ -28,7 +28,6 @@ pub(super) async fn release(
     }
     let mut released = false;
     for held in held.iter().filter(|held| held.owner() == Some(session)) {
-        // Only a shared request at the gate is erasable. It has no token yet.
         if token.is_none_or(|token| token == held.generation() && !held.entry().is_erasable()) {
             end(call, held, session).await?;
             released = true;
@@ -38,17 +37,7 @@ pub(super) async fn release(
         return Ok(released);
     }
     // If the claim has changed hands meanwhile, a request may have been granted just before it was withdrawn.
-    Ok(withdraw(call, session, &id).await? && read(call, &id, name).await?.0 != before)
-}
-
-/// Returns the versions of a claim's key and gate, one of which changes with every grant, and then its holders.
-async fn read(call: &Call, id: &KeyId, name: &str) -> Result<([Version; 2], Vec<Found>), Error> {
-    let state = call.state(Op::Get { id: id.clone() }).await?;
-    if state.found.as_ref().is_none_or(|found| found.owner().is_some()) {
-        return Ok(([state.version(), Version::default()], state.found.into_iter().collect()));
-    }
-    let gate = call.state(Op::Get { id: gate(name)? }).await?;
-    Ok(([state.version(), gate.version()], holders(call, name, gate).await?))
+    Ok(withdraw(call, session, &id).await? && Holders::read(call, &id, name).await? != before)
 }
 
 async fn end(call: &Call, held: &Found, session: SessionId) -> Result<(), Error> {

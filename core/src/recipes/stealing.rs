@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use futures::future::{Either, select};
 
-use super::holders::{gate, holders, sharers};
 use super::loss_notice::LossNotice;
 use super::tenure::Tenure;
 use crate::api::call::Call;
@@ -30,52 +29,40 @@ pub(super) struct Thief<'a> {
     tenure: &'a Tenure,
     /// The holders before the request queued.
     victims: Vec<Found>,
-    /// The lock's name, if it is shareable.
-    shareable: Option<&'a str>,
+    /// The lock's name, if the thief queues for its gate.
+    pub(super) gate_of: Option<&'a str>,
 }
 
 impl<'a> Thief<'a> {
     /// Reads the holder of a claim that has one key.
     pub(super) async fn of_key(call: &Call, tenure: &'a Tenure, id: KeyId) -> Result<Self, Error> {
         let victims = call.state(Op::Get { id }).await?.found.into_iter().collect();
-        Ok(Self { tenure, victims, shareable: None })
+        Ok(Self { tenure, victims, gate_of: None })
     }
 
-    /// Reads the holders of a shareable lock.
-    ///
-    /// The entry at the gate may have ended before the places were read. It is then never seen again, nor evicted.
-    pub(super) async fn of_shareable(call: &Call, tenure: &'a Tenure, name: &'a str) -> Result<Self, Error> {
-        let gate = call.state(Op::Get { id: gate(name)? }).await?;
-        let mut victims = holders(call, name, gate.clone()).await?;
-        if gate.found.is_some_and(|first| first.entry().is_erasable() || victims.len() > 1) {
-            victims.remove(0);
-        }
-        // A refusal must come before any other holder is evicted.
+    /// For a lock that can have several holders. A refusal must come before any of them is evicted.
+    pub(super) async fn of_holders(
+        call: &Call,
+        tenure: &'a Tenure,
+        victims: Vec<Found>,
+    ) -> Result<Self, Error> {
         for victim in &victims {
             sibling_latch(call, tenure, victim).await?;
         }
-        Ok(Self { tenure, victims, shareable: Some(name) })
+        Ok(Self { tenure, victims, gate_of: None })
+    }
+
+    /// Whether an entry is attached to the thief's own session.
+    pub(super) fn is_sibling(&self, found: &Found) -> bool {
+        common_session(self.tenure, found).is_some()
     }
 
     /// Ends the entry in the key for which the thief queues: the claim's own key, or a gate.
     pub(super) async fn evict_rival(&self, call: &Call, rival: &Found) -> Result<(), Error> {
-        let is_foreign_writer = !rival.entry().is_erasable() && common_session(self.tenure, rival).is_none();
-        let (Some(name), Some(latch), true) = (self.shareable, self.latch_of(rival), is_foreign_writer)
-        else {
-            return self.evict_holder(call, rival).await;
-        };
-        if loss_notice(call, rival).await? == LossNotice::ByClaim {
-            return call.end(latch).await;
+        match self.gate_of {
+            Some(name) => self.evict_from_gate(call, name, rival).await,
+            None => self.evict_holder(call, rival).await,
         }
-        let before = sharers(call, name).await?;
-        if !before.is_empty() {
-            call.end(latch).await?;
-            // The request was never granted if a shared holder has outlasted it. One that came later proves nothing.
-            if sharers(call, name).await?.iter().any(|sharer| before.contains(sharer)) {
-                return Ok(());
-            }
-        }
-        end_session(call, rival).await
     }
 
     /// Ends an entry whose request waits for nobody, or is of the thief's own session.
@@ -89,7 +76,7 @@ impl<'a> Thief<'a> {
     }
 
     /// The latch that ends only this request. `None` for a victim, and if the session was opened for the request.
-    fn latch_of(&self, found: &Found) -> Option<Lease> {
+    pub(super) fn latch_of(&self, found: &Found) -> Option<Lease> {
         let is_victim = self.victims.iter().any(|victim| victim.entry().request == found.entry().request);
         if is_victim || !Rules::of_thread().thieves_spare_waiters() {
             return None;
@@ -124,7 +111,7 @@ async fn sibling_latch(call: &Call, tenure: &Tenure, found: &Found) -> Result<Op
 }
 
 /// How the client of an entry would learn of a theft.
-async fn loss_notice(call: &Call, found: &Found) -> Result<LossNotice, Error> {
+pub(super) async fn loss_notice(call: &Call, found: &Found) -> Result<LossNotice, Error> {
     let is_enabled = Rules::of_thread().remote_holders_learn_of_theft();
     let Some(session) = found.owner().filter(|session| session.has_ttl() && is_enabled) else {
         return Ok(LossNotice::ByClaim);
@@ -134,7 +121,7 @@ async fn loss_notice(call: &Call, found: &Found) -> Result<LossNotice, Error> {
 }
 
 /// Ends a holder's session, and the stand-in that may hold the claim for it.
-async fn end_session(call: &Call, holder: &Found) -> Result<(), Error> {
+pub(super) async fn end_session(call: &Call, holder: &Found) -> Result<(), Error> {
     let Some(session) = holder.leases().iter().find_map(Lease::session) else { return Ok(()) };
     if session != session.principal() {
         call.end(session.principal().lease()).await?;

@@ -8,13 +8,12 @@ use std::task::Poll;
 use futures::StreamExt;
 use futures::future::{Either, select};
 
-use super::holders::BUCKET;
 use super::holding::{Holding, Opened, Try, wait_for};
 use super::stealing::Thief;
 use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Found, Put};
-use crate::types::{Bucket, Effect, Error, Key, KeyId, Value};
+use crate::types::{Bucket, Effect, Error, Key, KeyId, LOCKS, Value};
 use crate::wire::{Op, Turn};
 
 /// What to do if someone else holds the lock.
@@ -73,7 +72,7 @@ pub(super) fn take(
     put: Put,
     otherwise: Otherwise,
 ) -> impl Future<Output = Result<Try, Error>> {
-    take_in(BUCKET, call, tenure, key, put, otherwise)
+    take_in(LOCKS, call, tenure, key, put, otherwise)
 }
 
 /// Requests a claim that has only one key: a leadership or a name.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::intent::announce;
 use crate::api::call::{Call, Caller, Limit};
 use crate::api::{Position, Queue, Session};
-use crate::types::{Effect, Error, Grant, KeyId, Lease, Value};
+use crate::types::{Effect, Error, Grant, KeyId, Lease, RequestId, Value};
 
 /// How long a failed request waits to be sure that it holds nothing, in addition to the measured time of a few writes.
 const WITHDRAWAL: Duration = Duration::from_secs(1);
@@ -53,6 +53,7 @@ pub(super) struct Tenure {
     position: Option<Position>,
     claim: Option<KeyId>,
     is_at_gate: AtomicBool,
+    request_id: OnceLock<RequestId>,
 }
 
 impl Tenure {
@@ -62,16 +63,25 @@ impl Tenure {
         self.claim = Some(claim.clone());
     }
 
-    /// Records that the lock is shareable, so that the next puts are for its gate.
+    /// Records that the lock has a marker, so that the next puts are for its gate.
     pub(super) fn move_to_gate(&self) {
         self.is_at_gate.store(true, Relaxed);
     }
 
     /// Directly precedes each put that can queue.
     pub(super) async fn enter(&self, call: &Call) {
+        self.enter_queue(call, if self.is_at_gate.load(Relaxed) { Queue::Gate } else { Queue::Key }).await;
+    }
+
+    pub(super) async fn enter_queue(&self, call: &Call, queue: Queue) {
         if let Some(position) = &self.position {
-            position.enter(call, if self.is_at_gate.load(Relaxed) { Queue::Gate } else { Queue::Key }).await;
+            position.enter(call, queue).await;
         }
+    }
+
+    /// The ID of all exclusive puts of the request, if they all have the same leases.
+    pub(super) fn request_id(&self, call: &Call) -> Option<RequestId> {
+        self.announced.get().map(|_| *self.request_id.get_or_init(|| call.cluster.new_request()))
     }
 
     /// The given session, if it has a TTL.

@@ -65,7 +65,9 @@ use crate::rules::Rules;
 use crate::storage::Loaded;
 use crate::timer::{Moment, earlier};
 use crate::transport::{LinkId, Transport};
+use crate::types::KeyId;
 use crate::types::{Counters, Epoch, Error, Lease, Round, Seat, StoreId};
+use crate::wire::PROTOCOL;
 
 use client::status::Published;
 use client::{Remote, Requests, Watches};
@@ -165,6 +167,8 @@ impl Replica {
         let mut membership = Membership::new(cluster, cluster_size);
         let floor =
             membership.restore(rules, rosters::decisions(registers.records(), Epoch(0)), store.voted_in())?;
+        membership.is_upgrade_finished =
+            registers.records().learned_once(&KeyId::of_upgrade(PROTOCOL)).is_some();
         registers.table.records.resize(membership.seats());
         registers.table.raise_floor(rules, floor);
         let cx = Context {

@@ -6,6 +6,7 @@
 mod epochs;
 mod group;
 mod leases;
+mod lines;
 mod paxos;
 mod progress;
 mod requests;
@@ -15,6 +16,7 @@ mod switch;
 
 use epochs::epochs;
 use leases::leases;
+use lines::lines;
 use paxos::paxos;
 use progress::progress;
 use requests::requests;
@@ -24,4 +26,4 @@ use swaps::swaps;
 pub use switch::Rules;
 use switch::rules;
 
-paxos! { [epochs leases swaps requests rooms progress rules] }
+paxos! { [epochs leases lines swaps requests rooms progress rules] }

@@ -273,13 +273,13 @@ impl KeyId {
     /// Whether compaction may remove the key while it is vacant. The cluster's own registers are never vacant, and for
     /// some keys of the recipes it matters that they have never been written.
     ///
-    /// For example, a writer scans a shared lock's places up to the first unused one. If compaction removed a vacant
-    /// place while a later one was held, the writer would stop there and acquire the lock despite the shared holder.
+    /// All seats must agree on this, so it can only change for keys that the previous release never sees.
     pub(crate) fn is_forgettable(&self) -> bool {
         let is_text = || self.key().first().is_some_and(|head| head >> 5 == 3);
         !self.is_system()
             || matches!(self.bucket(), "$lock" | "$election" | "$name") && is_text()
             || self.is_in(SESSIONS)
+            || self.line_name().is_some()
     }
 
     /// FNV-1a (64 bit) over the bucket's name, a zero byte and the key's encoding. This is part of the protocol: every

@@ -6,8 +6,8 @@ use crate::codec::{Hex, Malformed, Reader, Wire, Writer, decode, encode, wire_st
 use crate::sorted::Gather;
 
 use super::{
-    Bucket, ClusterId, Epoch, Generation, Key, KeyId, Retired, Seat, SeatState, SeatStatus, Status, StoreId,
-    Value, quorum,
+    Bucket, ClusterId, Epoch, Founding, Generation, Key, KeyId, Retired, Seat, SeatState, SeatStatus, Status,
+    StoreId, Value, quorum,
 };
 
 /// The assignment of a store to a seat.
@@ -151,7 +151,7 @@ impl Bootstrap {
     /// Decodes a value of the register `$founding`, or returns `None` if it is malformed. Does not check the cluster's
     /// name or its seats.
     pub fn from_value(value: &Value) -> Option<Self> {
-        decode(value.cbor()).ok()
+        Founding::from_value(value).map(|founding| founding.bootstrap)
     }
 
     /// Decodes and validates a bootstrap of the named cluster.
@@ -159,7 +159,8 @@ impl Bootstrap {
     /// # Errors
     /// Returns a message if the value is malformed, names another cluster or has invalid seats.
     pub(crate) fn read(cluster: &str, value: &Value) -> Result<Self, String> {
-        let read: Self = decode(value.cbor()).map_err(|e| format!("the bootstrap is damaged: {e}"))?;
+        let Founding { bootstrap: read, .. } =
+            decode(value.cbor()).map_err(|e| format!("the bootstrap is damaged: {e}"))?;
         if read.cluster != cluster || !are_sound(read.cluster_size, &read.seats) {
             return Err("the bootstrap belongs to another cluster or has invalid seats".into());
         }

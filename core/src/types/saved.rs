@@ -2,6 +2,7 @@
 
 use super::{Entry, Epoch, Generation, KeyId, NextRoster, SESSIONS};
 use crate::codec::wire_struct;
+use crate::rules::Rules;
 
 /// A key in a backup. See [`Cluster::backup`](crate::Cluster::backup).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,8 +38,13 @@ impl SavedKey {
 
     /// The record for a key with this latest entry, or for a vacant key. `None` if there is nothing to back up.
     pub(crate) fn new(id: &KeyId, generation: Generation, entry: Option<&Entry>) -> Option<Self> {
-        if id.is_system() && !id.is_library() || id.is_in(SESSIONS) {
+        if id.is_system() && !id.is_library() || id.is_in(SESSIONS) || id.line_name().is_some() {
             return None;
+        }
+        // No lock is held after a restore, so only the next token matters.
+        if let Some(last) = entry.and_then(|entry| id.last_ticket(generation, entry)) {
+            let last = if Rules::of_thread().backups_count_tickets() { last } else { generation };
+            return Some(Self { id: id.clone(), generation: last.next(), entry: None });
         }
         let is_bound = entry.is_some_and(|entry| entry.leases.iter().any(|lease| lease.session().is_some()));
         let (generation, entry) =

@@ -130,7 +130,7 @@ impl Entry {
         let Some(stamp) = self.stamp() else { return !id.is_in(SESSIONS) };
         let can_end = match SessionId::of_state(id) {
             Some(session) => self.leases == [session.lease()],
-            None => !id.is_system() && self.is_erasable(),
+            None => id.can_be_mutable() && self.is_erasable(),
         };
         can_end && (stamp.revision > 0 || !stamp.is_tombstone && stamp.writer == self.request)
     }

@@ -238,4 +238,9 @@ impl Entry {
     pub fn is_permanent(&self) -> bool {
         self.leases.is_empty()
     }
+
+    /// Whether a put that waits its turn waits for this entry to end. It returns any other, such as a lock's counter.
+    pub(crate) fn is_awaited(&self) -> bool {
+        !self.is_permanent() && self.stamp().is_none()
+    }
 }

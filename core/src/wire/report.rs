@@ -10,6 +10,7 @@ const VACANT_KEYS: &str = "$vacant";
 const FINDINGS: &str = "$findings";
 const HEALTH: &str = "$health";
 const CLAIMS: &str = "$claims";
+const RELEASES: &str = "$releases";
 const LEAVE_NOTICE: &str = "$standing";
 
 /// What one seat reports about itself, without consulting a quorum.
@@ -31,6 +32,8 @@ pub enum Report {
         /// The latch's nonce.
         latch: [u8; 16],
     },
+    /// Its own release, and those of its peers.
+    Releases,
 }
 
 impl Report {
@@ -41,6 +44,7 @@ impl Report {
             Self::Findings => (FINDINGS, encode(&0u64)),
             Self::Health { compare } => (HEALTH, encode(&compare)),
             Self::Claims { latch } => (CLAIMS, encode(&latch)),
+            Self::Releases => (RELEASES, encode(&0u64)),
         };
         KeyId::join(bucket, &key)
     }
@@ -50,7 +54,7 @@ impl Report {
             return decode(id.key()).ok().map(|latch| Self::Claims { latch });
         }
         let [report, compare] = [false, true].map(|compare| Self::Health { compare });
-        [Self::Usage, Self::VacantKeys, Self::Findings, report, compare]
+        [Self::Usage, Self::VacantKeys, Self::Findings, Self::Releases, report, compare]
             .into_iter()
             .find(|report| report.key() == *id)
     }

@@ -14,6 +14,9 @@ pub(crate) const HAS_CONFLICTS: u32 = 11;
 /// The first protocol version with `Message::AskTimers`.
 pub(crate) const HAS_TIMERS: u32 = 11;
 
+/// The first protocol version in which a shared or counting lock is a line of tickets, once the upgrade is finished.
+pub(crate) const HAS_LINES: u32 = 11;
+
 /// The reason for refusing a peer that shares no protocol version with this node. Both sides may log it.
 pub(crate) fn versions_differ(theirs: u64) -> String {
     let steps = match theirs < u64::from(OLDEST_PROTOCOL) {

@@ -65,6 +65,8 @@ impl Regions {
         self.vacate_keys(&seat);
         self.world.pass(20 * SECOND);
         assert!(self.world.run(seat.put("new", &0)).unwrap().generation().0 > 0, "there is no floor");
+        // A shared lock lists its line, and a listing waits for the decisions of writes in flight.
+        self.world.pass(SECOND);
         self
     }
 

@@ -50,7 +50,7 @@ fn retired_leases_stay_ended_for_a_seat_that_was_away() {
     [2, 3].into_iter().for_each(|seat| world.start(seat));
     world.link(2, 3);
     world.pass(10);
-    assert_eq!((rows(&world, 3, "$ended"), world.format(3)), (7, 7));
+    assert_eq!((rows(&world, 3, "$ended"), world.format(3)), (7, 8));
     for seat in [2, 3] {
         assert!(matches!(run(&mut world, seat, get(&key("erased"))), Outcome::Absent { .. }));
         assert!(matches!(run(&mut world, seat, get(&key("live"))), Outcome::Value { .. }));

@@ -4,3 +4,4 @@ pub(super) mod backup;
 mod findings;
 pub(super) mod roster;
 pub(super) mod status;
+pub(super) mod upgrade;

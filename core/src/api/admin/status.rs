@@ -8,7 +8,7 @@ use futures::Stream;
 use futures::channel::oneshot;
 
 use crate::api::Cluster;
-use crate::api::call::{BoxFuture, Caller, timeout_method, unexpected};
+use crate::api::call::{BoxFuture, Caller, due_method, timeout_method, unexpected};
 use crate::codec::decode;
 use crate::driver::{Command, Waiting};
 use crate::types::{ClusterId, Error, Health, Status, StoreId, Usage};
@@ -22,6 +22,7 @@ pub struct StatusCall {
 
 impl StatusCall {
     timeout_method!(caller);
+    due_method!(caller);
 }
 
 impl IntoFuture for StatusCall {

@@ -5,7 +5,9 @@ use std::task::{Context, Poll, ready};
 
 use futures::{Stream, StreamExt, stream};
 
-use crate::api::call::{BoxFuture, Call, Caller, bucket_method, library_method, timeout_method, unexpected};
+use crate::api::call::{
+    BoxFuture, Call, Caller, bucket_method, due_method, library_method, timeout_method, unexpected,
+};
 use crate::api::found::Found;
 use crate::api::watch::key::Items;
 use crate::driver::Deadline;
@@ -25,6 +27,10 @@ impl Listed {
     fn from_wire(wire::Listed { key, generation, entry }: wire::Listed) -> Self {
         Self { found: Found::new(key.clone(), entry, generation), key }
     }
+
+    fn into_wire(self) -> wire::Listed {
+        wire::Listed { key: self.key, generation: self.found.generation(), entry: self.found.entry().clone() }
+    }
 }
 
 /// A stream of the keys in a bucket. Created by [`Cluster::keys`](crate::Cluster::keys).
@@ -38,9 +44,11 @@ pub struct Keys {
     pages: Option<Items<Page>>,
     /// The rest of the latest page.
     page: Page,
-    /// Maps or filters each item, for recipes that list their own keys.
-    meaning: fn(Listed) -> Option<Listed>,
+    meaning: Option<Meaning>,
 }
+
+/// Turns a recipe's keys into the items that it lists. While more keys follow, it may leave some for the next page.
+type Meaning = fn(keys: &mut Vec<Listed>, has_more: bool) -> Vec<Listed>;
 
 /// How a listing uses the quorum.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -68,11 +76,12 @@ impl Keys {
             mode: Ok(Mode::PreferQuorum),
             pages: None,
             page: Page::default(),
-            meaning: Some,
+            meaning: None,
         }
     }
 
     timeout_method!(caller);
+    due_method!(caller);
     bucket_method!(bucket);
     library_method!(bucket);
 
@@ -110,9 +119,8 @@ impl Keys {
         self.page.is_stale
     }
 
-    /// Maps each item through `meaning`, skipping those for which it returns `None`.
-    pub(crate) fn meaning(mut self, meaning: fn(Listed) -> Option<Listed>) -> Self {
-        self.meaning = meaning;
+    pub(crate) fn meaning(mut self, meaning: Meaning) -> Self {
+        self.meaning = Some(meaning);
         self
     }
 
@@ -126,6 +134,8 @@ impl Keys {
                 after: self.after.clone(),
                 synced: None,
                 more: true,
+                meaning: self.meaning,
+                unexplained: Vec::new(),
             })
         });
         Box::pin(stream::try_unfold(listing, |listing| async move {
@@ -140,10 +150,8 @@ impl Stream for Keys {
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         loop {
-            while let Some(item) = self.page.items.next() {
-                if let Some(listed) = (self.meaning)(Listed::from_wire(item)) {
-                    return Poll::Ready(Some(Ok(listed)));
-                }
+            if let Some(item) = self.page.items.next() {
+                return Poll::Ready(Some(Ok(Listed::from_wire(item))));
             }
             let pages = self.pages.take().unwrap_or_else(|| self.begin());
             match ready!(self.pages.insert(pages).poll_next_unpin(cx)?) {
@@ -164,6 +172,9 @@ struct Listing {
     /// The process that has synced for the previous page.
     synced: Option<Incarnation>,
     more: bool,
+    meaning: Option<Meaning>,
+    /// The keys that `meaning` has left.
+    unexplained: Vec<Listed>,
 }
 
 impl Listing {
@@ -174,13 +185,17 @@ impl Listing {
             self.mode = Mode::Stale;
             outcome = self.request().await.inspect(|_| self.call.cluster.warn(warning));
         }
-        let (items, more, synced) = match outcome? {
+        let (mut items, more, synced) = match outcome? {
             Outcome::List { items, more, synced } => (items, more, Some(synced)),
             Outcome::Keys { items, more } => (items, more, None),
             other => return Err(unexpected(&other)),
         };
         self.after = items.last().map(|last| last.key.clone());
         (self.more, self.synced) = (more && !items.is_empty(), synced);
+        if let Some(meaning) = self.meaning {
+            self.unexplained.extend(items.drain(..).map(Listed::from_wire));
+            items.extend(meaning(&mut self.unexplained, self.more).into_iter().map(Listed::into_wire));
+        }
         Ok(Page { items: items.into_iter(), is_stale: self.mode == Mode::Stale })
     }
 

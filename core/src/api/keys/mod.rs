@@ -15,4 +15,4 @@ mod replace;
 mod sliding;
 pub(super) mod swap;
 pub(super) mod update_if;
-mod write;
+pub(super) mod write;

@@ -203,16 +203,22 @@ impl Put {
         !self.parents.is_empty() || self.lasts.is_some() || !self.deadlines.is_empty()
     }
 
-    /// Queues at one seat until the current entry ends, instead of returning it. A permanent entry is still returned.
+    /// Queues at one seat until the current entry ends, instead of returning it. A permanent or mutable entry is still
+    /// returned.
     pub(crate) fn in_turn(mut self, turn: Turn) -> Self {
         self.turn = Some(turn);
         self
     }
 
     /// Makes the entry erasable through a latch whose nonce is known, so that the put does not wait for one.
-    pub(crate) fn erasable_as(mut self, nonce: [u8; 16]) -> Self {
-        self.request = Some(Arc::new(OnceLock::from(RequestId(nonce))));
-        self.erasable()
+    pub(crate) fn erasable_as(self, nonce: [u8; 16]) -> Self {
+        self.with_request(RequestId(nonce)).erasable()
+    }
+
+    /// Makes this a repetition of any other put with that ID, so it also wins if a late copy of that one has.
+    pub(crate) fn with_request(mut self, request: RequestId) -> Self {
+        self.request = Some(Arc::new(OnceLock::from(request)));
+        self
     }
 
     /// Fails, without any effect, if a parent is vacant or a session has ended. After a later
@@ -286,7 +292,7 @@ impl Put {
         let entry = Entry { value, leases: each_once(self.leases), request };
         match self.mode {
             Mode::WriteOnce => put(&call, id, entry.with_stamp(None), self.turn, is_unique).await,
-            Mode::Mutable => put(&call, id, entry.into_mutable(), None, is_unique).await,
+            Mode::Mutable => put(&call, id, entry.into_mutable(), self.turn, is_unique).await,
             Mode::Overwriting => Box::pin(overwrite(&call, id, entry.into_mutable(), is_unique)).await,
         }
     }

@@ -23,6 +23,14 @@ impl Call {
         outcome
     }
 
+    /// Erases an entry unless it has left this version. It does not report which of the two has happened.
+    pub(crate) async fn erase_version(&self, id: KeyId, version: KeyVersion) -> Result<(), Error> {
+        match self.replace(id, version, None).await {
+            Ok(_) | Err(Error::LeaseEnded) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
     /// One try of a set or update. The entry that a loser gets can be stale.
     pub(super) async fn revise(
         &self,
@@ -40,7 +48,7 @@ impl Call {
     }
 
     /// Returns `None` if the key is vacant.
-    pub(in crate::api) async fn swap(
+    pub(crate) async fn swap(
         &self,
         id: KeyId,
         expected: KeyVersion,

@@ -51,7 +51,7 @@ pub(super) async fn overwrite(
 }
 
 /// Replaces `base` or a later revision. Returns `None` if the entry has ended.
-pub(super) async fn set_from(
+pub(crate) async fn set_from(
     call: &Call,
     id: &KeyId,
     mut base: Found,

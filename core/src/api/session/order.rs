@@ -21,8 +21,10 @@ const MAX_DELAY: Duration = Duration::from_secs(2);
 pub(crate) enum Queue {
     None,
     Key,
-    /// The gate of a shareable lock.
+    /// The gate of a lock that has a marker.
     Gate,
+    /// A lock's counter, which gives out tickets in the order of the node's sets.
+    Counter,
 }
 
 /// The requests in progress, oldest first.

@@ -6,7 +6,7 @@ use std::task::{Context, Poll};
 use futures::{Stream, StreamExt, stream};
 
 use crate::api::call::{Call, Caller, Target, bucket_method, library_method};
-use crate::api::found::State;
+use crate::api::found::{Found, State};
 use crate::types::{Error, Generation, KeyId, KeyVersion};
 use crate::wire::{Op, Version};
 
@@ -71,6 +71,14 @@ impl At {
                 return Ok(state);
             }
         }
+    }
+}
+
+impl Call {
+    /// Waits for a later state of a key than `known`. It needs no read first.
+    pub(crate) async fn state_after(&self, id: KeyId, known: &Found) -> Result<State, Error> {
+        let known = Some((Version { generation: known.generation(), valued: true }, known.revision()));
+        At { call: self.clone(), id, from: Generation(0), known }.next().await
     }
 }
 

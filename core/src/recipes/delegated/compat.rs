@@ -9,14 +9,12 @@ use std::time::Duration;
 use super::{Answer, Otherwise, Renewer, Request, within};
 use crate::api::call::Call;
 use crate::api::{Attached, Cluster};
-use crate::codec::Reader;
 use crate::recipes::Holding;
-use crate::recipes::holders::{BUCKET, holders};
+use crate::recipes::holders::is_waiting;
 use crate::recipes::intent::is_intent;
 use crate::recipes::tenure::Tenure;
 use crate::rules::Rules;
-use crate::types::{Effect, Error, KeyId, Lease, SessionId, Value};
-use crate::wire::Op;
+use crate::types::{Effect, Error, Lease, SessionId, Value};
 
 /// A request that has used up its TTL divided by this renews its session before it returns. That takes several rounds
 /// while the lock is held, so after a short wait it would only lengthen the queue.
@@ -116,21 +114,11 @@ impl Waiter<'_> {
             if id != self.session.state_key()
                 && !is_intent(&id)
                 && attached.read(id.clone()).await?.is_some_and(|found| !found.leases().contains(latch))
-                && !is_waiting_at_gate(call, &id).await?
+                && !is_waiting(call, &id).await?
             {
                 return Ok(true);
             }
         }
         Ok(false)
     }
-}
-
-/// Whether a key is the gate of a lock that nobody holds exclusively, so that its entry is only a request.
-async fn is_waiting_at_gate(call: &Call, id: &KeyId) -> Result<bool, Error> {
-    let mut key = Reader::new(id.key());
-    let Some(name) = key.array_of(1).and_then(|()| key.text()).ok().filter(|_| id.is_in(BUCKET)) else {
-        return Ok(false);
-    };
-    let holders = holders(call, name, call.state(Op::Get { id: id.clone() }).await?).await?;
-    Ok(!matches!(&holders[..], [only] if !only.entry().is_erasable()))
 }

@@ -39,6 +39,11 @@ pub enum Kind {
     Lock,
     /// A lock in shared mode.
     SharedLock,
+    /// A lock with a [limit](super::Lock::limit).
+    CountingLock {
+        /// The most holders at once.
+        limit: u32,
+    },
     /// The leadership of an election.
     Leadership,
 }
@@ -245,7 +250,12 @@ impl Request {
         } else {
             let mut lock = call.cluster.lock(name).held_by(value).due(call.due);
             lock.tenure = tenure;
-            if kind == Kind::SharedLock { lock.shared() } else { lock }.run(otherwise).await
+            let lock = match kind {
+                Kind::SharedLock => lock.shared(),
+                Kind::CountingLock { limit } => lock.limit(limit),
+                Kind::Lock | Kind::Leadership => lock,
+            };
+            lock.run(otherwise).await
         };
         match taken {
             Err(Error::Timeout { effect: Effect::None }) if otherwise == Otherwise::Wait => Ok(None),

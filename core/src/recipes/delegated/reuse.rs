@@ -7,9 +7,8 @@ use super::Kind;
 use crate::api::Consistency;
 use crate::api::call::Call;
 use crate::codec::Reader;
-use crate::recipes::holders::BUCKET;
 use crate::rules::Rules;
-use crate::types::{Bucket, Error, Key, KeyId, Lease};
+use crate::types::{Bucket, Error, Key, KeyId, LOCKS, Lease};
 use crate::wire::Op;
 
 /// A lock or leadership, and the latch of the request that a client names for it.
@@ -48,7 +47,7 @@ impl Named<'_> {
         Ok(false)
     }
 
-    /// Whether a key is the claim's own, its gate or one of its places.
+    /// Whether a key is the claim's own, its gate, or in its line or places.
     fn has_key(&self, id: &KeyId) -> bool {
         let mut parts = Reader::new(id.key());
         let name = Reader::new(id.key()).text().or_else(|_| parts.array().and_then(|_| parts.text()));
@@ -57,7 +56,7 @@ impl Named<'_> {
 
     fn bucket(&self) -> &'static str {
         match self.kind {
-            Kind::Lock | Kind::SharedLock => BUCKET,
+            Kind::Lock | Kind::SharedLock | Kind::CountingLock { .. } => LOCKS,
             Kind::Leadership => "$election",
         }
     }

@@ -3,7 +3,7 @@
 use crate::codec::Quoted;
 use crate::replica::runtime::Context;
 use crate::settings::Settings;
-use crate::types::{Bootstrap, Entry, Error, KeyId, Lease, SESSIONS, Value};
+use crate::types::{Bootstrap, Entry, Error, KeyId, Lease, SESSIONS, UPGRADES, Value};
 
 /// The maximum number of leases on one entry.
 const MAX_LEASES: usize = 16;
@@ -31,7 +31,7 @@ pub(super) fn check_entry(cx: &Context, id: &KeyId, entry: &Entry) -> Result<(),
 }
 
 pub(super) fn check_swap(cx: &Context, id: &KeyId, value: Option<&Value>) -> Result<(), Error> {
-    if id.is_system() && !id.is_in(SESSIONS) {
+    if !id.can_be_mutable() && !id.is_in(SESSIONS) {
         return Err(reserved(id));
     }
     check_size(&cx.settings, id)?;
@@ -47,7 +47,7 @@ fn check_value(settings: &Settings, value: &Value) -> Result<(), Error> {
 }
 
 pub(super) fn check_id(cx: &Context, id: &KeyId) -> Result<(), Error> {
-    if id.is_system() && !id.is_library() && Bootstrap::ends_epoch(id).is_none() {
+    if id.is_system() && !id.is_library() && !id.is_in(UPGRADES) && Bootstrap::ends_epoch(id).is_none() {
         return Err(reserved(id));
     }
     check_size(&cx.settings, id)
@@ -59,7 +59,7 @@ fn reserved(id: &KeyId) -> Error {
 
 pub(super) fn check_size(settings: &Settings, id: &KeyId) -> Result<(), Error> {
     let (size, limit) = (id.key().len(), settings.max_key);
-    if size > limit {
+    if !id.fits(limit) {
         return Err(Error::TooLarge { what: "key".into(), size: size as u64, limit: limit as u64 });
     }
     Ok(())

@@ -201,7 +201,9 @@ impl Call {
             | Outcome::Names { .. } => false,
             Outcome::Value { .. } => !matches!(
                 self.op,
-                Op::Report { report: Report::Usage | Report::Findings | Report::Claims { .. } }
+                Op::Report {
+                    report: Report::Usage | Report::Findings | Report::Releases | Report::Claims { .. }
+                }
             ),
             Outcome::Keys { items, .. } => !items.is_empty(),
             Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. } | Op::Report { .. }),

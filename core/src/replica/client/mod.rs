@@ -33,5 +33,5 @@ mod window;
 
 pub(crate) use remote::{Remote, Response};
 pub(crate) use requests::{Request, Requests, respond, timer_of};
-pub(crate) use routing::{is_local, seat_of_cursor};
+pub(crate) use routing::{is_local, preferred_seat};
 pub(crate) use watches::Watches;

@@ -472,7 +472,7 @@ fn report_on_store(registers: &Registers, report: Report) -> Outcome {
         Report::Claims { latch } if cfg!(not(target_family = "wasm")) => {
             Outcome::report(&claims(&registers.table, latch))
         }
-        Report::Findings | Report::Health { .. } | Report::Claims { .. } => {
+        Report::Findings | Report::Health { .. } | Report::Releases | Report::Claims { .. } => {
             Outcome::Failed { error: not_executed() }
         }
     }

@@ -12,8 +12,9 @@ use crate::wire::{Op, Outcome, Report, Signal};
 /// Whether a node with a store answers this itself, even before it can vote.
 fn is_about_node(op: &Op) -> bool {
     match op {
-        Op::Status {} | Op::Report { report: Report::Usage | Report::Findings | Report::Health { .. } } => {
-            true
+        Op::Status {} => true,
+        Op::Report { report } => {
+            matches!(report, Report::Usage | Report::Findings | Report::Health { .. } | Report::Releases)
         }
         Op::Peek { id } => id.is_in(SESSIONS),
         _ => false,
@@ -34,6 +35,13 @@ impl Replica {
         if let Op::StoreStatus { within, is_recovering } = op {
             return self.room_handler().report_store_status(call, within, is_recovering);
         }
+        // Older seats lack this report, but their Hellos say enough.
+        if matches!(op, Op::Report { report: Report::Releases })
+            && client::preferred_seat(&self.peers, &op).is_none()
+        {
+            let report = self.report_releases();
+            return client::respond(&mut self.cx.outbox, Origin::Own(call), report);
+        }
         let is_local = !self.forwards_calls() || self.cx.me.seat.is_some() && is_about_node(&op);
         let request = Request { origin: Origin::Own(call), op, timeout };
         if is_local {
@@ -42,7 +50,7 @@ impl Replica {
             early.into_iter().for_each(|op| self.requests.record_early(&self.cx, call, op, timeout));
         } else if let Some(request) = self.handle_mail(request) {
             self.cx.counters.requests += 1;
-            let seat = client::seat_of_cursor(&self.peers, &request.op);
+            let seat = client::preferred_seat(&self.peers, &request.op);
             self.remote.call(&mut self.cx, self.peers.electorate(), call, request.op, timeout, seat);
         }
     }

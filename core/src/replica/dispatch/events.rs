@@ -10,9 +10,10 @@ use crate::replica::registers::Goal;
 use crate::replica::runtime::{Event, Origin, Output, Sender, Slot};
 use crate::transport::LinkId;
 use crate::types::{
-    Bootstrap, Entry, Error, Generation, Lease, Register, Retired, RetiringRoster, SessionId,
+    Bootstrap, Entry, Error, Founding, Generation, KeyId, Lease, Register, Retired, RetiringRoster,
+    SessionId, UPGRADES,
 };
-use crate::wire::{Beat, Claim, Hello, Message, Op};
+use crate::wire::{Beat, Claim, Hello, Message, Op, PROTOCOL};
 
 impl Replica {
     pub(super) fn handle_event(&mut self, mut event: Event) {
@@ -104,6 +105,11 @@ impl Replica {
         } else if let Some(session) = records.lease_of_end(slot).and_then(|lease| lease.session()) {
             self.store.ttl_timers.remove(session);
         }
+        if records.id(slot).is_some_and(|id| id.is_in(UPGRADES)) {
+            self.membership.is_upgrade_finished =
+                records.learned_once(&KeyId::of_upgrade(PROTOCOL)).is_some();
+            self.peers.review(cx, &self.membership);
+        }
         let Some(id) = records.id(slot).filter(|id| self.catch_up.is_busy() || Bootstrap::decides_seats(id))
         else {
             return;
@@ -114,6 +120,9 @@ impl Replica {
         let Some(entry) = entry.cloned() else { return };
         if let Some(roster) = RetiringRoster::of(&register.id, &entry.value) {
             self.retire(&roster.retired);
+        }
+        if Bootstrap::decides(&register.id) {
+            self.derive_upgrade(&entry);
         }
         let (cx, membership, table) = (&mut self.cx, &mut self.membership, &mut self.registers.table);
         let before = membership.epoch();
@@ -130,6 +139,16 @@ impl Replica {
             if membership.epoch() != before {
                 self.start_epoch();
             }
+        }
+    }
+
+    /// Records that a new cluster has no upgrade to finish, in the batch that has its bootstrap.
+    fn derive_upgrade(&mut self, bootstrap: &Entry) {
+        if let Some(protocol) = Founding::from_value(&bootstrap.value).and_then(|founding| founding.finished)
+        {
+            let slot = self.registers.table.records.open(&KeyId::of_upgrade(protocol));
+            self.registers.learner(&mut self.cx).learn(slot, Generation(0), Entry::of_upgrade());
+            self.registers.table.records.close(slot);
         }
     }
 

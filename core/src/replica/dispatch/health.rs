@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::replica::Replica;
 use crate::replica::client::{self, Request};
-use crate::replica::health::Reporter;
+use crate::replica::health::{Reporter, releases};
 use crate::replica::runtime::Event;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Error, Health};
@@ -83,6 +83,10 @@ impl Replica {
         self.compare_stores();
     }
 
+    pub(super) fn report_releases(&self) -> Outcome {
+        Outcome::report(&releases::report(&self.cx.me, &self.peers, &self.quotas))
+    }
+
     /// Answers a request for the report, or a put that a withdrawn seat has no memory for. Returns whether it did.
     pub(super) fn answer_by_health(&mut self, Request { origin, op, .. }: &Request) -> bool {
         let outcome = match (op, self.cx.me.seat) {
@@ -109,6 +113,7 @@ impl Replica {
                     &Reporter { cx, quotas, size: &registers.records().size, peers, membership }.findings(),
                 )
             }
+            (Op::Report { report: Report::Releases }, Some(_)) => self.report_releases(),
             _ => return false,
         };
         client::respond(&mut self.cx.outbox, *origin, outcome);

@@ -16,9 +16,10 @@ use crate::rules::Rules;
 use crate::sorted::{Gather, Map, Set};
 use crate::storage::{Loaded, Record};
 use crate::types::{
-    Bootstrap, ClusterId, Ended, Entry, Epoch, Error, Generation, KeyId, Lease, NextRoster, NodeId,
+    Bootstrap, ClusterId, Ended, Entry, Epoch, Error, Generation, KeyId, LOCKS, Lease, NextRoster, NodeId,
     RequestId, Roster, SavedKey, Seat, Seated, Span, Stamp, StoreId, Value, is_page, page_on,
 };
+use crate::wire::PROTOCOL;
 
 /// The contents of one store, or the merged contents of several stores of one cluster.
 ///
@@ -192,9 +193,6 @@ fn recency(acceptor: &Acceptor) -> impl Ord + use<> {
     (acceptor.generation, state.learned().map(revision), state.vote().map(|(ballot, _)| ballot))
 }
 
-/// The bucket of locks.
-const LOCKS: &str = "$lock";
-
 /// How far tokens jump in a restore that has no usable clock: 1,000 tokens a second for 34 years.
 const SKIPPED: u64 = 1 << 40;
 
@@ -252,7 +250,9 @@ pub fn new_store_at(
         row(SavedKey { id, generation, entry: Some(entry) }, change)
     };
     let first = learned(Bootstrap::register(), Generation(0), Value::from_wire(&bootstrap), 1);
-    let (mut change, mut keys) = (1, keys.into_iter().fuse());
+    let entry = Some(Entry::of_upgrade());
+    let upgrade = row(SavedKey { id: KeyId::of_upgrade(PROTOCOL), generation: Generation(0), entry }, 2);
+    let (mut change, mut keys) = (2, keys.into_iter().fuse());
     // The token of a shared lock is the generation of its key, plus one, plus the generation of its gate.
     let (mut newest, mut newest_gate) = (0_u64, 0_u64);
     let mut seats = Some(bootstrap.seats);
@@ -288,7 +288,7 @@ pub fn new_store_at(
         let next = NextRoster { cluster_size: 1, seats, removed: Vec::new(), floor };
         Some(learned(NextRoster::register(Epoch(0)), Generation(0), next.to_value(), change))
     });
-    [first, epoch_record(Epoch(1))].into_iter().chain(rows)
+    [first, upgrade, epoch_record(Epoch(1))].into_iter().chain(rows)
 }
 
 /// Moves a restored entry's revision ahead like a token, so that no version from after the backup matches a new value.

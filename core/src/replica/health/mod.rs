@@ -1,8 +1,9 @@
-//! The seats' quotas, and the report on what limits the cluster. Agreement depends on neither.
+//! The seats' quotas and releases, and the report on what limits the cluster. Agreement depends on none of them.
 
 mod findings;
 mod known;
 mod quotas;
+pub(crate) mod releases;
 
 pub(crate) use findings::Reporter;
 pub(crate) use known::Quotas;

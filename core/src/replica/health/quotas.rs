@@ -11,7 +11,7 @@ use crate::replica::policy::size::Size;
 use crate::replica::runtime::Context;
 use crate::settings::millis;
 use crate::transport::LinkId;
-use crate::types::{Capacity, Limits, MIN_QUOTA, Severity};
+use crate::types::{Capacity, Limits, MIN_QUOTA, Release, Severity};
 use crate::wire::{Claim, Message, Quota};
 
 /// Quotas are announced when they change, and again after this many heartbeats in case that was lost.
@@ -74,7 +74,10 @@ impl QuotaHandler<'_> {
 
     pub(crate) fn handle_limits(&mut self, link: LinkId, limits: Limits) {
         if let Some(sender) = self.quotas.position(self.peers.hello(link).and_then(|hello| hello.claim)) {
-            self.quotas.0[sender].limits = Some(limits);
+            let (known, release) = (&mut self.quotas.0[sender], settings::release(&limits));
+            if known.limits.replace(limits).is_none() && release != Release::OWN {
+                tracing::info!("{} runs release {release}, and this seat {}", known.claim.seat, Release::OWN);
+            }
         }
     }
 

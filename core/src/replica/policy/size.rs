@@ -23,7 +23,7 @@ pub(crate) struct Size {
     total: u64,
     /// The share of locks, sessions and the other recipes.
     recipes: u64,
-    /// The part of that which no compaction frees: the rows of shareable locks, barriers and buckets.
+    /// The part of that which no compaction frees: the rows of gates and their markers, open barriers and buckets.
     lasting: u64,
     /// The share of the cluster's own rows, such as rosters and ended leases.
     internal: u64,

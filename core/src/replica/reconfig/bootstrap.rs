@@ -38,8 +38,8 @@ use crate::replica::time::constants::bootstrap::{CONNECT_WAIT, NOTICE_AFTER};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, Entry, Epoch, Register, Seat, Seated, Value};
-use crate::wire::{Hello, Message};
+use crate::types::{Bootstrap, Entry, Epoch, Founding, Register, Seat, Seated, Value};
+use crate::wire::{Hello, Message, PROTOCOL};
 
 /// Decides when to propose the bootstrap.
 #[derive(Clone, Default)]
@@ -63,7 +63,7 @@ impl Bootstrapper {
             return;
         }
         let id = Bootstrap::register();
-        let Some(bootstrap) = proposal(cx, membership, peers, registers.records()) else {
+        let Some(founding) = proposal(cx, membership, peers, registers.records()) else {
             self.since = None;
             let is_overdue = cx.started.is_some_and(|started| cx.now >= started + NOTICE_AFTER);
             let needs_founder = is_joiner(cx) && membership.may_bootstrap();
@@ -82,8 +82,9 @@ impl Bootstrapper {
             return;
         };
         if registers.has_attempt(&id) {
-            return propose_instead(cx, registers, &bootstrap);
+            return propose_instead(cx, registers, &founding);
         }
+        let bootstrap = &founding.bootstrap;
         let wait = CONNECT_WAIT + cx.jitter(CONNECT_WAIT);
         let since = *self.since.get_or_insert(cx.now);
         // If all seats are connected, the first proposes at once, so that their ballots do not compete.
@@ -98,7 +99,7 @@ impl Bootstrapper {
             // This store's own acceptor has to record the proposal, so it must not reject the ballot.
             cx.next_bootstrap_round(promised.round);
         }
-        registers.propose(cx, &id, Value::from_wire(&bootstrap));
+        registers.propose(cx, &id, Value::from_wire(&founding));
     }
 }
 
@@ -107,22 +108,22 @@ fn is_joiner(cx: &Context) -> bool {
 }
 
 /// The bootstrap that this store may propose now: the one that it has accepted, or else a new one if it is a founder.
-fn proposal(cx: &Context, membership: &Membership, peers: &Peers, records: &Records) -> Option<Bootstrap> {
+fn proposal(cx: &Context, membership: &Membership, peers: &Peers, records: &Records) -> Option<Founding> {
     let is_founder = membership.may_bootstrap() && !is_joiner(cx);
     let resumes = if is_founder { cx.rules.one_bootstrap_per_founder() } else { cx.rules.finish_bootstrap() };
     let Some(accepted) = accepted(records).filter(|_| resumes) else {
         return present(&cx.me, membership, peers).filter(|_| is_founder);
     };
-    let may_finish = membership.size().map(u32::from) == Some(accepted.cluster_size)
-        && (membership.may_bootstrap() || membership.met_cluster() == Some(accepted.id()));
+    let may_finish = membership.size().map(u32::from) == Some(accepted.bootstrap.cluster_size)
+        && (membership.may_bootstrap() || membership.met_cluster() == Some(accepted.bootstrap.id()));
     let has_quorum = peers.electorate().claimants().len() + 1 >= membership.roster().quorum();
     ((is_founder || may_finish) && has_quorum).then_some(accepted)
 }
 
 /// The bootstrap for which this store has voted, while it has not learned the decision.
-fn accepted(records: &Records) -> Option<Bootstrap> {
+fn accepted(records: &Records) -> Option<Founding> {
     let (_, entry) = records.get(records.find(&Bootstrap::register())?)?.held().accepted()?;
-    Bootstrap::from_value(&entry.value)
+    Founding::from_value(&entry.value)
 }
 
 /// Whether a store that may not bootstrap a new cluster still answers a query, to finish the bootstrap of the cluster
@@ -136,7 +137,7 @@ pub(crate) fn helps_finish(
     if membership.cluster_id().is_some() || !rules.finish_bootstrap() {
         return false;
     }
-    let Some(cluster) = membership.met_cluster().or_else(|| Some(accepted(records)?.id())) else {
+    let Some(cluster) = membership.met_cluster().or_else(|| Some(accepted(records)?.bootstrap.id())) else {
         return false;
     };
     match query {
@@ -149,27 +150,30 @@ pub(crate) fn helps_finish(
 }
 
 /// A bootstrap of this store and the connected ones, if they form a quorum.
-fn present(me: &Identity, membership: &Membership, peers: &Peers) -> Option<Bootstrap> {
+fn present(me: &Identity, membership: &Membership, peers: &Peers) -> Option<Founding> {
     let (claim, cluster) = (me.claim()?, membership.name().cloned()?);
-    let mut seats = Map::from([(claim.seat, claim.store)]);
+    let (mut seats, mut has_older_seat) = (Map::from([(claim.seat, claim.store)]), false);
     for (seat, link) in peers.electorate().claimants() {
         let peer =
             peers.hello(*link).filter(|hello| hello.cluster_id.is_none() && hello.cluster_size.is_some());
         if let Some(theirs) = peer.and_then(|hello| hello.claim) {
             seats.insert(*seat, theirs.store);
+            has_older_seat |= !peers.speaks(*link, PROTOCOL);
         }
     }
     let seats: Vec<Seated> = seats.into_iter().map(|(seat, store)| Seated { seat, store }).gather();
     let cluster_size = u32::from(membership.seats());
-    (seats.len() >= membership.roster().quorum()).then_some(Bootstrap { cluster, cluster_size, seats })
+    let (bootstrap, finished) =
+        (Bootstrap { cluster, cluster_size, seats }, (!has_older_seat).then_some(PROTOCOL));
+    (bootstrap.seats.len() >= membership.roster().quorum()).then_some(Founding { bootstrap, finished })
 }
 
 /// Updates the proposal if the connected stores have changed, because those that left may never return.
 ///
 /// The next ballot proposes the current stores, unless it finds an accepted value. A ballot in phase 1 is abandoned, or
 /// else a store that has connected since would vote for a bootstrap that omits it. A ballot in phase 2 keeps its value.
-fn propose_instead(cx: &mut Context, registers: &mut Registers, bootstrap: &Bootstrap) {
-    let value = Value::from_wire(bootstrap);
+fn propose_instead(cx: &mut Context, registers: &mut Registers, founding: &Founding) {
+    let value = Value::from_wire(founding);
     let Some((slot, attempt)) = registers.attempt_at(&Bootstrap::register()) else { return };
     let is_proposed = |attempt: &Attempt| attempt.pending.iter().all(|pending| pending.wants(&value));
     if is_proposed(attempt) {

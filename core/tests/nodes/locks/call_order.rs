@@ -51,6 +51,12 @@ fn requests_of_one_node_are_granted_in_the_order_of_their_calls() {
 }
 
 #[test]
+fn the_order_holds_before_the_upgrade_is_finished() {
+    Site::before_finishing(a_shared_request_is_not_overtaken_by_a_later_exclusive_one);
+    Site::before_finishing(requests_of_one_node_are_granted_in_the_order_of_their_calls);
+}
+
+#[test]
 fn a_request_that_is_not_polled_only_delays_later_ones() {
     let mut site = Site::new();
     let mut stalled = site.at(1).lock("a").into_future();

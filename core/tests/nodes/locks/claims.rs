@@ -119,12 +119,17 @@ fn a_custom_recipe_cannot_hold_a_recovered_session() {
 
 #[test]
 fn releasing_a_shared_request_at_the_gate_admits_no_writer_beside_it() {
+    Site::before_finishing(releasing_an_arriving_reader_admits_no_writer_beside_it);
+}
+
+#[test]
+fn releasing_an_arriving_reader_admits_no_writer_beside_it() {
     for delay in (0..240).step_by(12) {
         let mut site = Site::new();
         let node = site.at(OBSERVER);
         let session = site.run(node.open_session().ttl(LONG)).unwrap();
         drop(site.run(node.lock("a").shared()).unwrap());
-        // The reader takes long from the gate to its place.
+        // The reader takes long for each of its steps.
         site.network.intercept(|from, _, _| Duration::from_millis(if from == "4" { 40 } else { 0 }));
         let reader = site.begin(node.lock("a").shared().bound_to(&session));
         site.pass(delay);

@@ -2,9 +2,12 @@
 
 mod call_order;
 mod claims;
+mod counters;
+mod counting;
 mod distant;
 mod exclusion;
 mod leftovers;
+mod lines;
 mod remote;
 mod rosters;
 mod round_trips;
@@ -14,6 +17,7 @@ mod site;
 mod stealing;
 mod turns;
 mod uncontended;
+mod upgrade;
 
 use std::time::Duration;
 

@@ -81,6 +81,19 @@ fn a_request_in_its_own_session_and_its_release_take_two_round_trips() {
 }
 
 #[test]
+fn a_lone_request_for_a_shared_name_takes_four_round_trips() {
+    for is_shared in [true, false] {
+        let request = |world: &mut World, seat: Cluster, name: String| {
+            drop(world.run(seat.lock(&name).shared()).unwrap());
+            world.pass(Duration::from_secs(1));
+            let lock = if is_shared { seat.lock(name).shared() } else { seat.lock(name) };
+            async move { drop(lock.await.unwrap()) }
+        };
+        assert_eq!(most_round_trips(request), 4, "shared: {is_shared}");
+    }
+}
+
+#[test]
 fn a_shared_lock_costs_the_same_after_many_readers() {
     let (mut world, seats) = regions();
     let mut costs_after = |readers: usize| {

@@ -1,5 +1,6 @@
 //! Three seats and two observers on a network with faults.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use futures::task::LocalSpawnExt;
 use paxoskv_core::memory::{MemoryStorage, Network};
 use paxoskv_core::recipes::LockGuard;
 use paxoskv_core::transport::Event;
-use paxoskv_core::wire::{Message, read_frame, write_frame};
+use paxoskv_core::wire::{Message, OLDEST_PROTOCOL, read_frame, write_frame};
 use paxoskv_core::{Cluster, Error, Settings, Timer};
 
 use paxoskv_support::virtual_time::{Begun, SlowStorage, World};
@@ -18,6 +19,10 @@ pub(super) const OTHER_OBSERVER: u8 = 5;
 
 /// The resolution of all times, and the default delay of the network and the disks.
 const STEP: Duration = Duration::from_millis(2);
+
+thread_local! {
+    static IS_UNFINISHED: Cell<bool> = const { Cell::new(false) };
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stop {
@@ -48,9 +53,47 @@ impl Contest {
     }
 }
 
+/// From now on, exactly these hosts greet like the previous release.
+pub(super) fn pose_as_older(network: &Network, hosts: &'static [u8]) {
+    network.intercept(move |from, _, event| {
+        if let Event::Frame { bytes, .. } = event
+            && hosts.iter().any(|host| host.to_string() == from)
+        {
+            let mut messages = read_frame(bytes).unwrap();
+            for message in &mut messages {
+                match message {
+                    Message::Hello { hello } => hello.newest = OLDEST_PROTOCOL,
+                    Message::Limits { limits } => drop(limits.settings.pop()),
+                    _ => {}
+                }
+            }
+            *bytes = write_frame(&messages);
+        }
+        Duration::ZERO
+    });
+}
+
 impl Site {
     pub(super) fn new() -> Self {
-        Self::with(|_| {}, |_| Settings::default())
+        if IS_UNFINISHED.get() { Self::unfinished() } else { Self::with(|_| {}, |_| Settings::default()) }
+    }
+
+    /// Runs a test whose new sites are [unfinished](Self::unfinished).
+    pub(super) fn before_finishing(test: fn()) {
+        IS_UNFINISHED.set(true);
+        let result = std::panic::catch_unwind(test);
+        IS_UNFINISHED.set(false);
+        result.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+    }
+
+    /// A cluster of the previous release, whose nodes have all been upgraded.
+    pub(super) fn unfinished() -> Self {
+        let mut site = Self::with(|network| pose_as_older(network, &[1, 2, 3]), |_| Settings::default());
+        pose_as_older(&site.network, &[]);
+        (1..=OTHER_OBSERVER).for_each(|host| site.stop(host, Stop::Leave));
+        (1..=OTHER_OBSERVER).for_each(|host| site.start(host, Settings::default()));
+        site.pass(1_000);
+        site
     }
 
     pub(super) fn with(configure: impl FnOnce(&Network), settings: impl Fn(u8) -> Settings) -> Self {

@@ -16,6 +16,7 @@ async fn wait_for(node: Cluster, kind: Kind, session: &Session) -> Result<Holdin
     Ok(match kind {
         Kind::Lock => node.lock("report").bound_to(session).await?.into(),
         Kind::SharedLock => node.lock("report").shared().bound_to(session).await?.into(),
+        Kind::CountingLock { limit } => node.lock("report").limit(limit).bound_to(session).await?.into(),
         Kind::Leadership => node.election("report").campaign(&1).bound_to(session).await?.into(),
     })
 }
@@ -188,13 +189,25 @@ fn refuses_a_remote_session_that_steals_from_itself() {
 }
 
 #[test]
+fn thieves_work_alike_before_the_upgrade_is_finished() {
+    Site::before_finishing(|| {
+        a_thief_ends_the_holders_session_but_not_a_waiters();
+        a_waiter_without_a_ttl_queues_again();
+        a_remote_waiter_keeps_its_session_and_is_not_granted_the_stolen_lock();
+        a_remote_client_that_is_granted_the_lock_during_a_steal_cannot_renew();
+        a_holder_in_the_thiefs_session_loses_only_its_claim();
+        refuses_a_steal_that_is_nested_in_its_victim();
+        refuses_a_remote_session_that_steals_from_itself();
+    });
+}
+
+#[test]
 fn each_rule_of_stealing_is_needed() {
     let needs: [(Rule, fn()); 3] = [
         (Rule::ThievesSpareWaiters, a_thief_ends_the_holders_session_but_not_a_waiters),
-        (
-            Rule::RemoteHoldersLearnOfTheft,
-            a_remote_waiter_keeps_its_session_and_is_not_granted_the_stolen_lock,
-        ),
+        (Rule::RemoteHoldersLearnOfTheft, || {
+            Site::before_finishing(a_remote_waiter_keeps_its_session_and_is_not_granted_the_stolen_lock)
+        }),
         (
             Rule::RemoteHoldersLearnOfTheft,
             a_remote_client_that_is_granted_the_lock_during_a_steal_cannot_renew,

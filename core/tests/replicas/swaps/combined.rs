@@ -27,7 +27,7 @@ fn a_combined_swap_does_not_overwrite_a_chosen_revision() {
 fn a_skipped_revision_cannot_be_swapped() {
     let mut world = with_key(World::default());
     assert!(world.wins(2, update(0, 1, 2, false)));
-    assert_eq!([1, 2, 3].map(|seat| world.format(seat)), [7; 3]);
+    assert_eq!([1, 2, 3].map(|seat| world.format(seat)), [8; 3]);
     assert_eq!([1, 2, 3].map(|revision| world.wins(3, swap(revision, 2))), [false, false, true]);
 }
 

@@ -81,7 +81,7 @@ fn a_seat_that_was_down_inherits_the_horizon() {
         let alone = NextRoster::resized(&world.status(2), 1);
         world.propose_roster(2, &alone);
         world.kill(2);
-        assert_eq!(world.format(1), 7);
+        assert_eq!(world.format(1), 8);
         world.has_forgotten(1, retry(0, 1))
     });
 }

@@ -1,8 +1,8 @@
-//! The settings with which one seat can limit the others, or their clients.
+//! The settings with which one seat can limit the others or their clients, and the release that they come with.
 
 use super::{Store, group, list};
 use crate::settings::{Settings, millis};
-use crate::types::{Finding, Severity};
+use crate::types::{Finding, Limits, Release, Severity};
 
 /// How a setting that is switched off is announced.
 const OFF: u64 = u64::MAX;
@@ -17,7 +17,7 @@ struct Compared {
     effect: &'static str,
 }
 
-/// The order is part of the protocol, so only append.
+/// The order is part of the protocol. The release follows them, so a further setting has to go after that.
 const COMPARED: &[Compared] = &[
     Compared {
         name: "max_key",
@@ -110,22 +110,35 @@ const COMPARED: &[Compared] = &[
 ];
 
 pub(crate) fn values(settings: &Settings) -> Vec<u64> {
-    COMPARED.iter().map(|setting| (setting.value)(settings)).collect()
+    COMPARED.iter().map(|setting| (setting.value)(settings)).chain([Release::OWN.0]).collect()
+}
+
+pub(in crate::replica::health) fn release(limits: &Limits) -> Release {
+    limits.settings.get(COMPARED.len()).map_or(Release::SILENT, |number| Release(*number))
 }
 
 pub(super) fn find(seats: &[Store<'_>], findings: &mut Vec<Finding>) {
     for (index, &Compared { name, unit, severity, causes, effect, .. }) in COMPARED.iter().enumerate() {
-        let groups = group(seats, &|store| match *store.limits?.settings.get(index)? {
+        let difference = difference(seats, &|store| match *store.limits?.settings.get(index)? {
             OFF => Some("off".into()),
             value => Some(format!("{value}{unit}")),
         });
-        if groups.len() > 1 {
-            let mut text = format!("{name} is ");
-            for (value, seats) in groups {
-                text += &format!("{value} at {}, ", list(&seats));
-            }
-            text += &format!("and {effect}: use one value on all seats");
+        if let Some(values) = difference {
+            let text = format!("{name} is {values}and {effect}: use one value on all seats");
             findings.push(Finding::new("settings", severity, causes, text));
         }
     }
+    if let Some(values) = difference(seats, &|store| Some(release(store.limits?).to_string())) {
+        let text = format!("the release is {values}so the cluster is mixed: upgrade all seats");
+        findings.push(Finding::new("releases", Severity::Warning, None, text));
+    }
+}
+
+/// Lists the values with their seats, unless all are equal.
+fn difference(seats: &[Store<'_>], describe: &dyn Fn(&Store<'_>) -> Option<String>) -> Option<String> {
+    let (groups, mut text) = (group(seats, describe), String::new());
+    for (value, seats) in &groups {
+        text += &format!("{value} at {}, ", list(seats));
+    }
+    (groups.len() > 1).then_some(text)
 }

@@ -357,8 +357,7 @@ impl Attempt {
         asking.add_leases(entry.map_or(&[], |entry| &entry.leases));
         // Puts that an earlier query has told to wait need no answer from this one. They go last, or they would starve
         // others.
-        let in_force =
-            if entry.is_some_and(|entry| !entry.is_permanent()) { self.in_force } else { InForce::Unknown };
+        let in_force = if entry.is_some_and(Entry::is_awaited) { self.in_force } else { InForce::Unknown };
         let was_told = |pending: &Pending| matches!(in_force, InForce::ConfirmedBy(query) if pending.arrived_before(query));
         for is_waiting in [false, true] {
             for pending in &mut self.pending {

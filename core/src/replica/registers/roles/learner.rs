@@ -21,7 +21,7 @@ pub(crate) struct LearnerHandler<'a> {
 impl LearnerHandler<'_> {
     /// Records a chosen entry, and wakes the attempts that it affects.
     pub(crate) fn learn(&mut self, slot: Slot, generation: Generation, entry: Entry) {
-        let (request, is_permanent) = (entry.request, entry.is_permanent());
+        let (request, is_awaited) = (entry.request, entry.is_awaited());
         if !self.table.record_chosen(self.cx, slot, generation, entry) {
             return;
         }
@@ -30,7 +30,7 @@ impl LearnerHandler<'_> {
                 attempt.record_learned(entry);
             }
             // A queued put may also have been sent to another seat, and have won there.
-            attempt.take_queued(|queued| is_permanent || queued.request == request);
+            attempt.take_queued(|queued| !is_awaited || queued.request == request);
             self.attempts.wake(slot);
         }
         if let Some(lease) = self.table.records.lease_of_end(slot) {

@@ -213,7 +213,7 @@ impl ProposerHandler<'_> {
         }
         let waits = |pending: &Pending| {
             pending.waits()
-                && !entry.is_permanent()
+                && entry.is_awaited()
                 && attempt.in_force != InForce::Unknown
                 && pending.entry().is_some_and(|own| own.request != entry.request)
         };

@@ -67,6 +67,11 @@ fn floor_needed(record: &KeyRecord) -> Generation {
     if record.held().promised().is_some() { generation.next() } else { generation }
 }
 
+fn floor_above_tickets(record: &KeyRecord) -> Option<Generation> {
+    let held = record.held();
+    record.id().last_ticket(held.generation(), held.entry()?).map(Generation::next)
+}
+
 impl Sweep {
     /// Ends the retention of the loaded rows, since no watcher's cursor survives a restart. A tab or a Durable Object
     /// may never run for a whole retention period.
@@ -96,9 +101,12 @@ impl Sweep {
             let Some(record) = table.records.get(slot).filter(|record| record.id().is_forgettable()) else {
                 continue;
             };
-            let needed = floor_needed(record);
-            self.bytes += if is_idle(record) { u64::from(record.size()) } else { 0 };
-            if !is_idle(record) {
+            // A lock's counter can be erased once the floor is above its tickets. Until then it counts as vacant.
+            let above_tickets = floor_above_tickets(record).filter(|needed| *needed > floor);
+            let is_freeable = is_idle(record) || above_tickets.is_some();
+            let needed = above_tickets.unwrap_or_else(|| floor_needed(record));
+            self.bytes += if is_freeable { u64::from(record.size()) } else { 0 };
+            if !is_freeable {
                 self.counting.others += 1;
             } else if needed > self.floor {
                 self.counting.keys += 1;

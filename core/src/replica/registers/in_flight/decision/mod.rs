@@ -171,7 +171,7 @@ impl Case<'_> {
             _ if may_have_won_earlier && rules.own_leases_first() => Decision::FinishOwnEnds,
             Goal::Put { .. } if !is_in_force && rules.put_checks_flags() => Wait,
             Goal::Put { .. } if is_own => Tell(Answer::PutWon(entry)),
-            Goal::Put { turn: Some(_), .. } if !entry.is_permanent() => Wait,
+            Goal::Put { turn: Some(_), .. } if entry.is_awaited() => Wait,
             Goal::Put { .. } => Tell(Answer::Found(entry)),
             Goal::Get | Goal::Keepalive(_) if !is_in_force && rules.get_checks_flags() => Wait,
             Goal::Get | Goal::Keepalive(_) => Tell(Answer::Found(entry)),

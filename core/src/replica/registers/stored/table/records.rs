@@ -191,10 +191,10 @@ impl Records {
         self.changes.after(number, |slot| self.change_of(slot)).filter_map(|slot| self.opened(slot))
     }
 
-    /// The flagged leases of a user's entry, whose ends have to precede its next revision.
+    /// The flagged leases of a user's or a lock's entry, whose ends have to precede its next revision.
     pub(crate) fn ending(&self, rules: Rules, id: &KeyId, entry: &Entry) -> Vec<Lease> {
         // This check overlaps with two rules, and must not hide their absence from the mutation tests.
-        let applies = !id.is_system()
+        let applies = id.can_be_mutable()
             && !entry.is_tombstone()
             && rules.swap_must_be_in_force()
             && rules.leases_by_revision();

@@ -1,0 +1,168 @@
+//! The entries of a line, and which of them hold the lock.
+
+use crate::api::call::Call;
+use crate::api::{Consistency, Found, Listed};
+use crate::codec::{decode, wire_enum, wire_struct};
+use crate::recipes::gate;
+use crate::rules::Rules;
+use crate::sorted::Gather;
+use crate::types::{Bucket, Class, Error, Generation, Key, KeyId, LOCKS, RequestId, SessionId, Value};
+
+/// How many may hold a lock together with a request, including that one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::recipes) enum Capacity {
+    AtMost { holders: u32 },
+    Unlimited,
+}
+
+wire_enum!(Capacity, "a lock's capacity" { 0 => AtMost { holders }, 1 => Unlimited {} });
+
+impl Capacity {
+    pub(in crate::recipes) const EXCLUSIVE: Self = Self::AtMost { holders: 1 };
+
+    /// Whether one more fits beside this many.
+    pub(super) fn has_room(self, others: usize) -> bool {
+        !matches!(self, Self::AtMost { holders } if others >= holders as usize)
+    }
+
+    /// The capacity that applies to a request with this one, if it is behind a request with `ahead`.
+    pub(super) fn behind(self, ahead: Self) -> Self {
+        let applies = ahead == Self::EXCLUSIVE || Rules::of_thread().lowest_limit_applies();
+        if applies { self.min(ahead) } else { self }
+    }
+
+    pub(super) fn class(self) -> Class {
+        if self == Self::Unlimited { Class::Shared } else { Class::Limited }
+    }
+}
+
+/// How far a request has got. Only a `Numbered` one can have been granted, so others may erase any other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::recipes) enum Stage {
+    /// Its ticket is unknown.
+    Arrived,
+    Numbered {
+        ticket: Generation,
+    },
+    /// It has a TTL, and is of no more use once the session `node` has ended.
+    Waiting {
+        ticket: Generation,
+        node: SessionId,
+    },
+}
+
+wire_enum!(Stage, "a request's stage" { 0 => Arrived {}, 1 => Numbered { ticket }, 2 => Waiting { ticket, node } });
+
+/// The value of an entry in a line.
+#[derive(Clone, PartialEq, Eq)]
+pub(in crate::recipes) struct Wish {
+    pub(in crate::recipes) capacity: Capacity,
+    pub(in crate::recipes) stage: Stage,
+    /// When the request arrived, in milliseconds since the Unix epoch.
+    pub(in crate::recipes) since: u64,
+    /// Its description of itself.
+    pub(in crate::recipes) holder: Value,
+}
+
+wire_struct!(Wish { capacity, stage, since, holder });
+
+/// A request in a line.
+#[derive(Clone, PartialEq, Eq)]
+pub(in crate::recipes) struct Queued {
+    pub(in crate::recipes) key: Key,
+    pub(in crate::recipes) found: Found,
+    pub(in crate::recipes) wish: Wish,
+}
+
+impl Queued {
+    /// Reads an entry of a line. The holder of a gate's place counts as a shared request in that line.
+    pub(in crate::recipes) fn read(Listed { key, found }: Listed) -> Option<Self> {
+        let wish =
+            if key.line_name().is_some() { decode(found.cbor()).ok()? } else { gate::wish_in_place(&found)? };
+        Some(Self { key, found, wish })
+    }
+
+    pub(super) fn key_id(&self) -> KeyId {
+        KeyId::of(&Bucket::system(LOCKS), &self.key)
+    }
+
+    /// Stays the same while the entry lasts.
+    pub(super) fn id(&self) -> RequestId {
+        self.found.entry().request
+    }
+
+    pub(in crate::recipes) fn ticket(&self) -> Option<Generation> {
+        match self.wish.stage {
+            Stage::Arrived => None,
+            Stage::Numbered { ticket } | Stage::Waiting { ticket, .. } => Some(ticket),
+        }
+    }
+
+    pub(in crate::recipes) fn may_be_granted(&self) -> bool {
+        matches!(self.wish.stage, Stage::Numbered { .. })
+    }
+
+    /// The entry as that of any other claim: its value is the description, and its generation the fencing token.
+    pub(in crate::recipes) fn as_holder(&self) -> Found {
+        let holder = self.found.as_claim(self.wish.holder.clone(), self.wish.since);
+        holder.with_token(self.ticket().unwrap_or_default())
+    }
+}
+
+/// Lists the line of a lock in order. With `only_limited` it leaves out the shared requests.
+pub(in crate::recipes) async fn list(
+    call: &Call,
+    name: &str,
+    only_limited: bool,
+) -> Result<Vec<Queued>, Error> {
+    // The places of a gate directly precede the line.
+    let first = if only_limited { Key::in_line(name, Class::Limited, 0, 0) } else { gate::place(name, 0)? };
+    let last = Key::in_line(name, Class::Limited, u64::MAX, u64::MAX);
+    let consistency =
+        if Rules::of_thread().lines_need_a_quorum() { Consistency::Quorum } else { Consistency::Local };
+    Ok(in_order(read_slots(call, first, last, consistency).await?))
+}
+
+/// Reads all pages of the keys from `first` to `last`, which are in one lock's places or line.
+pub(in crate::recipes) async fn read_slots(
+    call: &Call,
+    mut first: Key,
+    last: Key,
+    consistency: Consistency,
+) -> Result<Vec<Listed>, Error> {
+    let mut all = Vec::new();
+    loop {
+        let (page, more) = call.range(Bucket::system(LOCKS), (first, last.clone()), consistency).await?;
+        let next = page.last().filter(|_| more).and_then(|seen| seen.key.next_slot());
+        all.extend(page);
+        let Some(next) = next else { return Ok(all) };
+        first = next;
+    }
+}
+
+/// Orders the entries of one line by their tickets. Those without one come last.
+pub(in crate::recipes) fn in_order(entries: Vec<Listed>) -> Vec<Queued> {
+    let mut line = Vec::new();
+    entries.into_iter().filter_map(Queued::read).for_each(|request| insert(&mut line, request));
+    line
+}
+
+pub(super) fn insert(line: &mut Vec<Queued>, request: Queued) {
+    let rank = |request: &Queued| (request.ticket().is_none(), request.ticket());
+    line.insert(line.partition_point(|other| rank(other) <= rank(&request)), request);
+}
+
+/// The first requests of a whole line: those that nobody is in the way of.
+pub(in crate::recipes) fn admitted(line: &[Queued]) -> &[Queued] {
+    let mut lowest = Capacity::Unlimited;
+    let is_blocked = |(ahead, request): (usize, &Queued)| {
+        lowest = request.wish.capacity.behind(lowest);
+        request.ticket().is_none() || !lowest.has_room(ahead)
+    };
+    &line[..line.iter().enumerate().position(is_blocked).unwrap_or(line.len())]
+}
+
+/// The requests of a whole line that hold the lock, although their clients may have yet to hear of that.
+pub(in crate::recipes) fn holders(line: &[Queued]) -> Vec<&Queued> {
+    admitted(line).iter().filter(|request| request.may_be_granted()).gather()
+}

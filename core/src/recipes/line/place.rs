@@ -1,0 +1,73 @@
+//! A request's own entry in a line.
+
+use std::future::IntoFuture;
+
+use super::entry::{Stage, Wish};
+use crate::api::Session;
+use crate::api::call::{BoxFuture, Call};
+use crate::recipes::request::Request;
+use crate::types::{Bucket, Error, Key, KeyId, KeyVersion, LOCKS, Lease, RequestId, Value};
+
+/// Each time that a key is taken, a request chooses among this many times more.
+const SPREAD: u64 = 16;
+
+pub(super) struct Place<'a> {
+    call: &'a Call,
+    key: KeyId,
+    request: RequestId,
+    version: KeyVersion,
+    wish: Wish,
+}
+
+impl<'a> Place<'a> {
+    /// Puts the entry. A node reuses its keys, so that a busy lock does not leave a vacant one for each request.
+    pub(super) async fn enter(request: &Request<'a>, session: &Session) -> Result<Self, Error> {
+        let (call, capacity, holder) = (request.call, request.capacity, request.holder.clone());
+        let wish = Wish { capacity, stage: Stage::Arrived, since: call.cluster.unix_ms(), holder };
+        let (mut slot, mut slots) = (0, 1_u64);
+        loop {
+            let key = Key::in_line(request.name, capacity.class(), call.node_number(), slot);
+            let nonce = call.new_nonce().await?;
+            let put = call.cluster.put(key.clone(), Value::from_wire(&wish)).library(LOCKS).due(call.due);
+            match put.erasable_as(nonce).mutable().bound_to(session).await {
+                Ok(chosen) if chosen.won() => {
+                    let key = KeyId::of(&Bucket::system(LOCKS), &key);
+                    return Ok(Self {
+                        call,
+                        key,
+                        request: RequestId(nonce),
+                        version: chosen.version(),
+                        wish,
+                    });
+                }
+                Ok(_) => slots = slots.saturating_mul(SPREAD),
+                Err(Error::Timeout { .. }) if !call.is_due() => {}
+                Err(error) => return Err(error),
+            }
+            // A late copy of the put could still win, and would never publish a ticket.
+            call.end_in_background(Lease::Latch { nonce });
+            slot = u128::from_be_bytes(call.cluster.random()) as u64 % slots;
+        }
+    }
+
+    pub(super) fn id(&self) -> RequestId {
+        self.request
+    }
+
+    pub(super) fn node_session(&self) -> BoxFuture<Session> {
+        self.call.cluster.session().due(self.call.due).into_future()
+    }
+
+    /// Fails with `LeaseEnded` if the entry has been erased.
+    pub(super) async fn advance(&mut self, stage: Stage) -> Result<(), Error> {
+        self.wish.stage = stage;
+        let swapped = self.call.swap(self.key.clone(), self.version, Value::from_wire(&self.wish)).await?;
+        self.version = swapped.filter(|swapped| swapped.won()).ok_or(Error::LeaseEnded)?.version();
+        Ok(())
+    }
+
+    /// Ends the entry, whose session may go on.
+    pub(super) fn abandon(self) {
+        self.call.end_in_background(Lease::own_latch(self.request));
+    }
+}

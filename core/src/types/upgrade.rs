@@ -1,0 +1,138 @@
+//! Releases, and the record that ends an upgrade (`docs/internals/protocol.md#ending-an-upgrade`).
+
+use std::fmt;
+
+use super::{Bootstrap, Entry, KeyId, NodeId, Seat, SeatState, StoreId, Value};
+use crate::codec::{Malformed, Reader, Wire, Writer, decode, encode, wire_struct};
+
+/// Has a key for each protocol version that all seats must speak from then on.
+pub(crate) const UPGRADES: &str = "$upgrade";
+
+impl KeyId {
+    /// The key that is decided when the upgrade to a protocol version is finished.
+    pub(crate) fn of_upgrade(protocol: u32) -> Self {
+        Self::join(UPGRADES, &encode(&protocol))
+    }
+}
+
+impl Entry {
+    /// The only entry of such a key. So a store can also derive it from a bootstrap.
+    pub(crate) fn of_upgrade() -> Self {
+        Self::of_end()
+    }
+}
+
+/// The value of the register `$founding`.
+pub(crate) struct Founding {
+    pub(crate) bootstrap: Bootstrap,
+    /// The protocol version whose upgrade is finished from the start. `None` if some of the first seats are older.
+    pub(crate) finished: Option<u32>,
+}
+
+impl Founding {
+    pub(crate) fn from_value(value: &Value) -> Option<Self> {
+        decode(value.cbor()).ok()
+    }
+}
+
+impl Wire for Founding {
+    /// Omits a missing version, so that the previous release can read the value.
+    fn write(&self, w: &mut Writer) {
+        let Bootstrap { cluster, cluster_size, seats } = &self.bootstrap;
+        w.array(3 + usize::from(self.finished.is_some()));
+        cluster.write(w);
+        cluster_size.write(w);
+        seats.write(w);
+        if let Some(protocol) = self.finished {
+            protocol.write(w);
+        }
+    }
+    fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let fields = r.array()?;
+        let bootstrap =
+            Bootstrap { cluster: Wire::read(r)?, cluster_size: Wire::read(r)?, seats: Wire::read(r)? };
+        match fields {
+            3 => Ok(Self { bootstrap, finished: None }),
+            4 => Ok(Self { bootstrap, finished: Some(Wire::read(r)?) }),
+            _ => Err(r.malformed("a bootstrap of 3 or 4 fields")),
+        }
+    }
+}
+
+/// A version number. Its major, minor and patch numbers take 16 bits each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Release(pub(crate) u64);
+
+impl Release {
+    pub(crate) const OWN: Self = Self::new(
+        number(env!("CARGO_PKG_VERSION_MAJOR")),
+        number(env!("CARGO_PKG_VERSION_MINOR")),
+        number(env!("CARGO_PKG_VERSION_PATCH")),
+    );
+
+    /// The release of protocol 10, which does not announce its number.
+    pub(crate) const SILENT: Self = Self::new(0, 1, 0);
+
+    const fn new(major: u16, minor: u16, patch: u16) -> Self {
+        Self((major as u64) << 32 | (minor as u64) << 16 | patch as u64)
+    }
+}
+
+const fn number(digits: &str) -> u16 {
+    match u16::from_str_radix(digits, 10) {
+        Ok(number) => number,
+        Err(_) => panic!("a part of the version does not fit 16 bits"),
+    }
+}
+
+impl fmt::Display for Release {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}.{}", self.0 >> 32, self.0 >> 16 & 0xffff, self.0 & 0xffff)
+    }
+}
+
+/// What a node knows about the releases of its own store and its peers.
+pub(crate) struct Releases {
+    pub(crate) stores: Vec<StoreRelease>,
+    /// Some of the observers that speak only an earlier protocol version.
+    pub(crate) old_clients: Vec<NodeId>,
+}
+
+wire_struct!(Releases { stores, old_clients });
+
+pub(crate) struct StoreRelease {
+    pub(crate) seat: Seat,
+    pub(crate) store: StoreId,
+    /// The newest protocol version that its node speaks.
+    pub(crate) protocol: u32,
+    /// `None` until its node has announced it.
+    pub(crate) version: Option<String>,
+}
+
+wire_struct!(StoreRelease { seat, store, protocol, version });
+
+/// How far the upgrade to this release has got. Returned by [`Cluster::upgrade`](crate::Cluster::upgrade).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Upgrade {
+    /// Whether the features that the previous release lacks are enabled. The cluster can then not be downgraded.
+    pub is_finished: bool,
+    /// All seats and spares, in the order of [`Status::seats`](crate::Status::seats).
+    pub seats: Vec<SeatRelease>,
+    /// Up to 100 clients of an earlier release that are linked to the reporting seat.
+    pub old_clients: Vec<NodeId>,
+}
+
+/// The release of one seat, or of a spare that is waiting for it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SeatRelease {
+    /// The seat's number.
+    pub seat: Seat,
+    /// The seat's state.
+    pub state: SeatState,
+    /// The version number, such as `0.1.1`. `None` if the seat is empty or down.
+    pub version: Option<String>,
+    /// Whether the seat is known to have all features of this release.
+    pub is_upgraded: bool,
+}
