@@ -1,18 +1,32 @@
 //! Barriers.
+//!
+//! Each waiting party holds a *slot*, attached to its session. Whoever sees enough of them at once puts the key that
+//! opens the barrier. Slots are names, because seats of every release compact those. So is an opening that expires.
+//!
+//! Parties of the previous release have their slots beside the permanent opening. They count too.
 
 use std::future::IntoFuture;
 use std::pin::pin;
+use std::time::Duration;
 
-use futures::StreamExt;
+use futures::TryStreamExt;
 use futures::future::{Either, select};
+use sha2::{Digest, Sha256};
 
 use crate::api::call::{BoxFuture, Call, Caller, timeout_method};
-use crate::api::{Cluster, Get, Put, Session};
-use crate::driver::Deadline;
-use crate::types::{BARRIER_OPEN, BARRIERS as BUCKET, Effect, Error, Generation, Key, SessionId};
+use crate::api::{Cluster, Listed, Put, Session};
+use crate::codec::{Hex, Reader};
+use crate::sorted::Set;
+use crate::types::{BARRIER_OPEN, BARRIERS, Effect, Error, Generation, Key, SessionId, Value};
 
 /// The maximum number of parties.
 const PARTIES: u32 = 4_096;
+
+const MIN_EXPIRY: Duration = Duration::from_secs(1);
+
+/// The bucket of the slots, and the start of their keys. A hash of the barrier's name follows.
+const NAMES: &str = "$name";
+const PREFIX: &str = "\0barrier/";
 
 /// A handle to a named, single-use barrier. Created by [`Cluster::barrier`].
 #[derive(Clone, Debug)]
@@ -20,12 +34,14 @@ pub struct Barrier {
     cluster: Cluster,
     name: String,
     parties: u32,
+    expiry: Option<Duration>,
 }
 
 impl Cluster {
     /// Returns a handle to the named barrier, which opens when `parties` callers are waiting at the same time.
     ///
-    /// Once open, the barrier stays open permanently. `parties` must be from 1 to 4,096, and the same for all callers.
+    /// Once open, the barrier stays open, unless it has an [expiry](Barrier::expires_in). `parties` must be from 1 to
+    /// 4,096, and the same for all callers.
     ///
     /// # Examples
     ///
@@ -51,11 +67,21 @@ impl Cluster {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn barrier(&self, name: impl Into<String>, parties: u32) -> Barrier {
-        Barrier { cluster: self.clone(), name: name.into(), parties }
+        Barrier { cluster: self.clone(), name: name.into(), parties, expiry: None }
     }
 }
 
 impl Barrier {
+    /// Closes the barrier this long after it has opened, so that it leaves no record and its name can be used again.
+    ///
+    /// Give all parties the same expiry, of at least a second: that of the one that opens the barrier applies. A party
+    /// that arrives later than that, or is cut off for that long, waits for the next opening.
+    #[must_use]
+    pub fn expires_in(mut self, time: Duration) -> Self {
+        self.expiry = Some(time);
+        self
+    }
+
     /// Waits until all parties have arrived.
     ///
     /// A party whose session is suspended or ends gives up its slot, and arrives again once it reconnects. Resolves to
@@ -63,7 +89,7 @@ impl Barrier {
     /// a late party can get the same number as an earlier one.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] if the number of parties is not from 1 to 4,096.
+    /// [`Error::InvalidArgument`] if the number of parties is not from 1 to 4,096, or the expiry is too short.
     pub fn wait(&self) -> BarrierWait {
         BarrierWait { caller: self.cluster.caller(), barrier: self.clone() }
     }
@@ -85,12 +111,17 @@ impl IntoFuture for BarrierWait {
     type IntoFuture = BoxFuture<Generation>;
     fn into_future(self) -> Self::IntoFuture {
         Box::pin(async move {
-            let Barrier { name, parties, .. } = self.barrier;
+            let Barrier { name, parties, expiry, .. } = self.barrier;
             if !(1..=PARTIES).contains(&parties) {
                 return Err(Error::invalid(format!("a barrier must have 1 to {PARTIES} parties")));
             }
-            let call = self.caller.begin();
-            let party = Party { cluster: call.cluster, due: call.due, name, parties };
+            if expiry.is_some_and(|time| time < MIN_EXPIRY) {
+                return Err(Error::invalid(
+                    "a barrier's expiry must be at least 1 s, or its parties could miss it",
+                ));
+            }
+            let prefix = format!("{PREFIX}{}/", Hex(&Sha256::digest(&name)[..16]));
+            let party = Party { call: self.caller.begin(), old_prefix: name + "/", prefix, parties, expiry };
             party.run().await.map_err(|error| error.with_effect(Effect::None))
         })
     }
@@ -98,106 +129,118 @@ impl IntoFuture for BarrierWait {
 
 /// One waiting party.
 struct Party {
-    cluster: Cluster,
-    due: Deadline,
-    name: String,
+    call: Call,
+    /// The start of the barrier's keys in [`NAMES`].
+    prefix: String,
+    /// The same in [`BARRIERS`].
+    old_prefix: String,
     parties: u32,
+    expiry: Option<Duration>,
 }
 
 impl Party {
     async fn run(self) -> Result<Generation, Error> {
         loop {
-            let session = self.cluster.open_session().due(self.due).await?;
+            let session = self.call.cluster.open_session().due(self.call.due).await?;
             let Some(grant) = session.grant() else { continue };
-            let passed = {
+            {
                 let lost = pin!(session.until(move |state| grant.loss(state)));
                 match select(pin!(self.wait_with(&session)), lost).await {
-                    Either::Left((Err(Error::LeaseEnded), _)) | Either::Right(_) => None,
-                    Either::Left((passed, _)) => passed?,
+                    Either::Left((Err(Error::LeaseEnded), _)) | Either::Right(_) => {}
+                    Either::Left((token, _)) => return token,
                 }
-            };
-            if let Some(token) = passed {
-                return Ok(token);
             }
-            // Vacate the old place before taking another, or this party would count twice.
-            session.close_until(self.due).await?;
+            // Vacate the old slot before taking another, or this party would count twice.
+            session.close_until(self.call.due).await?;
         }
     }
 
-    /// Returns the place's fencing token once the barrier opens, or `None` to retry because a place may have become
-    /// free.
-    async fn wait_with(&self, session: &Session) -> Result<Option<Generation>, Error> {
-        let open = self.key(BARRIER_OPEN);
-        let mut taken = Vec::new();
-        for place in 0..self.parties {
-            let place = self.key(place);
-            let chosen = self.put(&place).bound_to(session).await?;
-            if chosen.won() {
-                // The last party to take a place sees all the others.
-                if self.all_are_there().await? {
-                    self.put(&open).await?;
-                }
-                self.get(&open).wait().await?;
-                return Ok(Some(chosen.generation()));
-            }
-            if let Some(dropped) =
-                chosen.found().owner().filter(|owner| self.was_dropped_here(*owner, session))
-            {
-                // A wait that timed out and is repeated must not count as two parties.
-                Call { cluster: self.cluster.clone(), due: self.due }.end(dropped.lease()).await?;
-                return Ok(None);
-            }
-            taken.push((Key::new(&place)?, chosen.generation()));
+    /// Returns the slot's fencing token once the barrier opens.
+    async fn wait_with(&self, session: &Session) -> Result<Generation, Error> {
+        let token = self.take_slot(session).await?;
+        let expiring = self.call.cluster.get(&opening(&self.prefix)).library(NAMES).due(self.call.due).wait();
+        match select(expiring.into_future(), pin!(self.open_when_complete())).await {
+            Either::Left((opened, _)) => opened.map(|_| token),
+            Either::Right((opened, _)) => opened.map(|()| token),
         }
-        // All places are taken. Wait for the barrier to open, or for a place to become vacant, which may already have
-        // happened since it was read.
-        let opened = pin!(self.get(&open).wait().into_future());
-        let mut changes = self.cluster.watch_prefix(&self.key("")).library(BUCKET).with_vacant();
-        let vacant = pin!(async {
-            while let Some(Ok((key, state))) = changes.next().await {
-                let since = |(place, found): &(Key, Generation)| *place == key && state.generation > *found;
-                if state.found.is_none() && taken.iter().any(since) {
-                    return;
-                }
+    }
+
+    async fn take_slot(&self, session: &Session) -> Result<Generation, Error> {
+        let mut slot = 0;
+        loop {
+            let chosen = self.put(NAMES, &format!("{}{slot}", self.prefix)).bound_to(session).await?;
+            if chosen.won() {
+                return Ok(if slot < self.parties { chosen.generation() } else { Generation(0) });
             }
-        });
-        match select(opened, vacant).await {
-            Either::Left((opened, _)) => opened.map(|_| Some(Generation(0))),
-            Either::Right(_) => Ok(None),
+            match chosen.found().owner().filter(|owner| self.was_dropped_here(*owner, session)) {
+                // A wait that timed out and is repeated must not count as two parties.
+                Some(dropped) => self.call.end(dropped.lease()).await?,
+                None => slot += 1,
+            }
         }
     }
 
     /// Whether `owner` is a dropped session of the same node as `own`. Its end may not have been chosen yet.
     fn was_dropped_here(&self, owner: SessionId, own: &Session) -> bool {
-        owner.incarnation == own.id().incarnation && self.cluster.has_dropped(owner.n)
+        owner.incarnation == own.id().incarnation && self.call.cluster.has_dropped(owner.n)
     }
 
-    fn key(&self, of: impl std::fmt::Display) -> String {
-        format!("{}/{of}", self.name)
-    }
-
-    fn put(&self, key: &str) -> Put {
-        self.cluster.put(key, &true).library(BUCKET).due(self.due)
-    }
-
-    fn get(&self, key: &str) -> Get {
-        self.cluster.get(key).library(BUCKET).due(self.due)
-    }
-
-    /// Whether all places were taken at the same time, shown by two consecutive scans with equal generations.
-    async fn all_are_there(&self) -> Result<bool, Error> {
-        let first = self.generations().await?;
-        Ok(first.is_some() && first == self.generations().await?)
-    }
-
-    async fn generations(&self) -> Result<Option<Vec<Generation>>, Error> {
-        let mut generations = Vec::new();
-        for place in 0..self.parties {
-            match self.get(&self.key(place)).await? {
-                Some(found) => generations.push(found.generation()),
-                None => return Ok(None),
+    /// Returns when this party has opened the barrier, or it is open for good.
+    ///
+    /// The last party to take a slot sees all the others. But one of the previous release sees only its own kind, so
+    /// this counts again whenever such a party arrives.
+    async fn open_when_complete(&self) -> Result<(), Error> {
+        let mut arrivals = self.call.cluster.watch_prefix(&self.old_prefix).library(BARRIERS);
+        let permanent = Key::new(&opening(&self.old_prefix))?;
+        while !self.open_if_complete().await? {
+            if arrivals.try_next().await?.ok_or(Error::Closed)?.0 == permanent {
+                break;
             }
         }
-        Ok(Some(generations))
+        Ok(())
     }
+
+    async fn open_if_complete(&self) -> Result<bool, Error> {
+        // Parties that two consecutive listings show were there at the same time.
+        let (first, has_old) = self.present().await?;
+        if first.len() < self.parties as usize {
+            return Ok(false);
+        }
+        let (second, _) = self.present().await?;
+        if second.iter().filter(|party| first.contains(party)).count() < self.parties as usize {
+            return Ok(false);
+        }
+        match self.expiry.filter(|_| !has_old) {
+            Some(time) => self.put(NAMES, &opening(&self.prefix)).expires_in(time).await?,
+            None => self.put(BARRIERS, &opening(&self.old_prefix)).await?,
+        };
+        Ok(true)
+    }
+
+    /// The sessions that have slots, and whether one is of the previous release. A late copy of a put can give a
+    /// session a second slot.
+    async fn present(&self) -> Result<(Set<SessionId>, bool), Error> {
+        let (mut sessions, mut has_old) = (Set::new(), false);
+        for (bucket, prefix) in [(NAMES, &self.prefix), (BARRIERS, &self.old_prefix)] {
+            let mut keys = self.call.cluster.keys(prefix).library(bucket).due(self.call.due).consistent();
+            while let Some(Listed { key, found }) = keys.try_next().await? {
+                // The names of other barriers can start with this one's.
+                let is_slot =
+                    Reader::new(key.cbor()).text().is_ok_and(|key| !key[prefix.len()..].contains('/'));
+                if let Some(owner) = found.owner().filter(|_| is_slot) {
+                    sessions.insert(owner);
+                    has_old |= bucket == BARRIERS;
+                }
+            }
+        }
+        Ok((sessions, has_old))
+    }
+
+    fn put(&self, bucket: &'static str, key: &str) -> Put {
+        self.call.cluster.put(key, Value::yes()).library(bucket).due(self.call.due)
+    }
+}
+
+fn opening(prefix: &str) -> String {
+    format!("{prefix}{BARRIER_OPEN}")
 }

@@ -1,4 +1,4 @@
-//! The keys of a barrier: `NAME/0`, `NAME/1` and so on for its slots, and `NAME/open`.
+//! The keys of a barrier: `NAME/open`, and the slots `NAME/0`, `NAME/1` and so on of the previous release's parties.
 
 use super::{Bucket, Key, KeyId};
 use crate::codec::Reader;

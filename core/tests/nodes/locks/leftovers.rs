@@ -111,6 +111,45 @@ fn a_process_that_shares_a_known_lock_leaves_nothing() {
 }
 
 #[test]
+fn shared_and_counting_locks_leave_nothing() {
+    let lock = |_: &mut World, seat: &Cluster, n: u64| {
+        let locks = [seat.lock(n.to_string()).shared(), seat.lock(n.to_string()).limit(2).ttl(TTL)];
+        async move { drop(try_join_all(locks.map(Lock::into_future)).await.unwrap()) }
+    };
+    let bytes = growth(lock);
+    assert!(bytes < 10, "each name leaves {bytes} bytes, and a record has over 160");
+}
+
+#[test]
+fn abandoned_and_expired_barriers_leave_nothing() {
+    let growths = [3, 2].map(|parties| {
+        growth(|_, seat, n| {
+            let barrier = seat.barrier(n.to_string(), parties).expires_in(Duration::from_secs(5));
+            let waits = [(); 2].map(|()| barrier.wait().timeout(Duration::from_millis(200)).into_future());
+            async move { assert_eq!(try_join_all(waits).await.is_ok(), parties == 2) }
+        })
+    });
+    assert_eq!(growths, [0, 0]);
+}
+
+#[test]
+fn a_barrier_closes_again_after_its_expiry() {
+    let mut world = World::new();
+    let seats = [1, 2, 3].map(|seat| world.seat(seat));
+    let wait = |seat: usize, expiry| {
+        let barrier = seats[seat].barrier("round", 2).expires_in(Duration::from_millis(expiry));
+        barrier.wait().timeout(Duration::from_secs(1)).into_future()
+    };
+    for _ in 0..2 {
+        assert_eq!(world.run(wait(2, 5_000)).unwrap_err().code(), "Timeout");
+        world.run(try_join_all([wait(0, 5_000), wait(1, 5_000)])).unwrap();
+        world.run(wait(2, 5_000)).unwrap();
+        world.pass(Duration::from_secs(6));
+    }
+    assert_eq!(world.run(wait(0, 999)).unwrap_err().code(), "InvalidArgument");
+}
+
+#[test]
 fn a_process_with_many_leases_leaves_nothing() {
     let process = |world: &mut World, _: &Cluster, n: u64| {
         let node = world.named_observer(&format!("process {n}"), 4 + n as u8);
