@@ -47,6 +47,7 @@ impl Run {
     pub(super) fn any_request(&self, may_deadlock: bool) -> Request {
         let target = self.pick(&self.scenario.targets);
         let mode = match self.pick(&self.scenario.modes) {
+            mode if mode.limit().is_some() && !self.is_upgraded.get() => Mode::Wait,
             mode if target != Target::Election || mode == Mode::Steal => mode,
             _ => Mode::Wait,
         };
@@ -244,6 +245,8 @@ async fn call(cluster: &Cluster, request: Request, tenure: Tenure<'_>) -> Result
         Mode::Try => lock.try_now().await?,
         Mode::WaitShared => Some(lock.shared().await?),
         Mode::TryShared => lock.shared().try_now().await?,
+        Mode::WaitCounting(limit) => Some(lock.limit(limit).await?),
+        Mode::TryCounting(limit) => lock.limit(limit).try_now().await?,
         Mode::Steal => Some(lock.steal().await?),
     };
     Ok(guard.map(Holding::from))

@@ -73,7 +73,7 @@ impl Run {
             }
             Client::Remote => self.hold_remotely(node, request, TTL, 30 * MS).await?,
         };
-        match is_granted || matches!(request.mode, Mode::Try | Mode::TryShared) {
+        match is_granted || request.mode.is_try() {
             true => Ok(()),
             false => Err(format!("a request among rivals fails: {request:?}")),
         }

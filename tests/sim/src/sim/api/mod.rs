@@ -17,17 +17,17 @@
 //! | `prefix_erase` | An erase by prefix, while writers keep adding keys |
 //! | `recovery`, `timing` | The comparison with a new cluster, once faults and load have ended |
 //!
-//! Clients combine exclusive and shared locks, elections, both kinds of session, releases with and without a token,
-//! cancellation, conditional erases and a restore. Some know only a session's ID, like HTTP clients. Faults often
-//! strike a node just as it proposes or announces a decision.
+//! Clients combine exclusive, shared and counting locks, elections, both kinds of session, releases with and without a
+//! token, cancellation, conditional erases and a restore. Some know only a session's ID, like HTTP clients. Faults
+//! often strike a node just as it proposes or announces a decision.
 //!
-//! The oracle sees only what clients were told. Holders must not overlap, tokens must rise, and a session must last its
-//! TTL and never return once gone. In the end every lock must be free, although sessions are still open. Some schedules
-//! then start rivals for one lock that never stop. Their shares are measured, none may starve, and a request from
-//! 150 ms away must finish.
+//! The oracle sees only what clients were told. Holders must not exceed a limit, tokens must rise, and a session must
+//! last its TTL and never return once gone. In the end every lock must be free, although sessions are still open. Some
+//! schedules then start rivals for one lock that never stop. Their shares are measured, none may starve, and a request
+//! from 150 ms away must finish.
 //!
-//! Some schedules start with a rolling upgrade under contended sets, updates and locks. There, the current code stands
-//! in for the previous release. The nemesis runs its real binary.
+//! Some schedules start with a rolling upgrade under contended sets, updates and locks. Half of them finish it. The
+//! current code stands in for the previous release. The nemesis runs its real binary.
 //!
 //! Over a quarter of all schedules have **lasting faults**. One quorum is repaired, possibly during the bootstrap or
 //! connected through only one seat, and all other faults stay. Each frame and each sync may also take up to 2 s. At
@@ -111,6 +111,8 @@ struct Run {
     keys: RefCell<Keys>,
     /// Sessions that outlive their clients.
     open_sessions: RefCell<Vec<Session>>,
+    /// Whether the upgrade is known to be finished, so that locks can have limits.
+    is_upgraded: Cell<bool>,
     /// Whether the transient faults are over.
     is_settled: Cell<bool>,
     /// Whether the clients' work is over, so that their sessions are no longer renewed.
@@ -155,6 +157,7 @@ fn simulate<T: 'static>(
         oracle: RefCell::new(Oracle::new(clock.clone())),
         keys: RefCell::default(),
         open_sessions: RefCell::default(),
+        is_upgraded: Cell::new(!scenario.has_upgrade),
         is_settled: Cell::new(false),
         is_idle: Cell::new(false),
         times: RefCell::default(),

@@ -1,7 +1,8 @@
 //! Judges what clients were told about locks, leaderships and sessions. It sees no message and no disk.
 //!
-//! * No client relies on a claim once a conflicting one has been granted with a higher token. The exception is a claim
-//!   that a thief or another client's release may have ended, whose holder learns of that afterwards.
+//! * A grant and the claims with lower tokens that clients still rely on fit the lowest of their limits. That is 1 for an
+//!   exclusive claim. The exception is a claim that a thief or another client's release may have ended, whose holder
+//!   learns of that afterwards.
 //! * Fencing tokens are unique and rise.
 //! * A session is not reported gone while its client may rely on it. Afterwards it neither renews nor wins anything.
 
@@ -27,12 +28,28 @@ pub(super) enum Mode {
     Try,
     WaitShared,
     TryShared,
+    WaitCounting(u32),
+    TryCounting(u32),
     Steal,
 }
 
 impl Mode {
     pub(super) fn is_shared(self) -> bool {
         matches!(self, Self::WaitShared | Self::TryShared)
+    }
+
+    pub(super) fn is_try(self) -> bool {
+        matches!(self, Self::Try | Self::TryShared | Self::TryCounting(_))
+    }
+
+    /// The limit of a counting lock.
+    pub(super) fn limit(self) -> Option<u32> {
+        if let Self::WaitCounting(limit) | Self::TryCounting(limit) = self { Some(limit) } else { None }
+    }
+
+    /// The most holders that there may be while this one is among them.
+    fn holders(self) -> usize {
+        if self.is_shared() { usize::MAX } else { self.limit().map_or(1, |limit| limit as usize) }
     }
 }
 
@@ -63,9 +80,12 @@ struct Claim {
 }
 
 impl Claim {
+    fn follows(&self, other: &Self) -> bool {
+        self.target == other.target && other.token.is_some() && self.token > other.token
+    }
+
     fn deposes(&self, other: &Self) -> bool {
-        let conflicts = self.target == other.target && !(self.mode.is_shared() && other.mode.is_shared());
-        conflicts && other.token.is_some() && self.token > other.token
+        self.follows(other) && self.mode.holders().min(other.mode.holders()) == 1
     }
 }
 
@@ -240,9 +260,17 @@ impl Oracle {
     }
 
     fn check_exclusion(&self) -> Checked {
-        for old in self.claims.iter().filter(|old| self.is_certain(old.number)) {
-            if let Some(new) = self.claims.iter().find(|new| new.deposes(old)) {
-                return Err(format!("two holders: {old} is still held after the grant of {new}"));
+        let certain: Vec<&Claim> = self.claims.iter().filter(|claim| self.is_certain(claim.number)).collect();
+        for new in &self.claims {
+            let earlier = || certain.iter().filter(|old| new.follows(old));
+            if earlier().count()
+                >= earlier().map(|old| old.mode.holders()).fold(new.mode.holders(), usize::min)
+            {
+                let held: Vec<String> = earlier().map(ToString::to_string).collect();
+                return Err(format!(
+                    "too many holders: the grant of {new} leaves no room for {}",
+                    held.join(" and ")
+                ));
             }
         }
         Ok(())

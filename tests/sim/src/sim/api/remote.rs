@@ -349,10 +349,11 @@ async fn call(
     within: Within,
     ttl: Duration,
 ) -> Result<Option<(SessionId, Generation)>, Error> {
-    let (kind, name) = match request.target {
-        Target::Lock(name) if request.mode.is_shared() => (Kind::SharedLock, name),
-        Target::Lock(name) => (Kind::Lock, name),
-        Target::Election => (Kind::Leadership, ELECTION),
+    let (kind, name) = match (request.target, request.mode.limit()) {
+        (Target::Lock(name), Some(limit)) => (Kind::CountingLock { limit }, name),
+        (Target::Lock(name), None) if request.mode.is_shared() => (Kind::SharedLock, name),
+        (Target::Lock(name), None) => (Kind::Lock, name),
+        (Target::Election, _) => (Kind::Leadership, ELECTION),
     };
     let (through, renewer) = match within {
         Within::New => (Through::New { ttl, label: None }, Renewer::Node),
@@ -365,8 +366,8 @@ async fn call(
         through,
         renewer,
         otherwise: match request.mode {
-            Mode::Wait | Mode::WaitShared => Otherwise::Wait,
-            Mode::Try | Mode::TryShared => Otherwise::GiveUp,
+            Mode::Wait | Mode::WaitShared | Mode::WaitCounting(_) => Otherwise::Wait,
+            Mode::Try | Mode::TryShared | Mode::TryCounting(_) => Otherwise::GiveUp,
             Mode::Steal => Otherwise::Steal,
         },
         timeout: Duration::from_micros(if let Limit::Timeout(time) = request.limit {

@@ -94,6 +94,12 @@ impl Scenario {
         let mut modes = vec![Mode::Try, Mode::WaitShared, Mode::TryShared];
         modes.retain(|_| dice.chance(400));
         modes.extend(dice.chance(200).then_some(Mode::Steal).into_iter().chain([Mode::Wait]));
+        let counting = &mut Dice::new(seed.rotate_left(32));
+        if counting.chance(350) {
+            modes.extend([Mode::WaitCounting(2); 3]);
+            let others = [Mode::WaitCounting(3), Mode::TryCounting(2)];
+            modes.extend(others.into_iter().filter(|_| counting.chance(400)));
+        }
         let scenario = Self {
             seats,
             has_observer: dice.chance(400),

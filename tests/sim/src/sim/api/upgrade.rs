@@ -5,7 +5,7 @@ use std::rc::Rc;
 use futures::future::try_join3;
 
 use super::embedded::{Request, Tenure};
-use super::oracle::Target;
+use super::oracle::{Mode, Target};
 use super::scenario::SECOND;
 use super::{Checked, Run};
 
@@ -20,7 +20,20 @@ impl Run {
             let node = older.remove(self.dice.current().index(older.len()));
             self.compete_during(self.upgrade(node)).await?;
         }
-        self.compete_during(self.check_counter()).await
+        self.compete_during(self.check_counter()).await?;
+        if self.chance(500) {
+            self.compete_during(self.finish_upgrade()).await?;
+        }
+        Ok(())
+    }
+
+    /// A seat that has just restarted can still look down.
+    async fn finish_upgrade(&self) -> Checked {
+        while !self.is_upgraded.get() {
+            self.pause(8 * self.scenario.phase()).await;
+            self.is_upgraded.set(self.at(self.any_node()).finish_upgrade().await.is_ok());
+        }
+        Ok(())
     }
 
     async fn upgrade(self: &Rc<Self>, node: usize) -> Checked {
@@ -43,7 +56,10 @@ impl Run {
             self.set(node).await.map(drop)
         }));
         let locks = self.clients([shared, other, third].map(async |node| -> Checked {
-            let request = Request::waiting(Target::Lock("a"));
+            let request = Request {
+                mode: self.pick(&[Mode::Wait, Mode::WaitShared]),
+                ..Request::waiting(Target::Lock("a"))
+            };
             let _guard = self.acquire(&self.at(node), request, Tenure::Connection).await?;
             self.pause(4 * self.scenario.phase()).await;
             Ok(())

@@ -1,7 +1,7 @@
 //! Nodes that are upgraded and downgraded. A node of the previous release names its protocol version in its Hello, and
 //! neither sends nor receives newer messages.
 
-use paxoskv_core::wire::{OLDEST_PROTOCOL, PROTOCOL, read_frame, write_frame};
+use paxoskv_core::wire::{Message, OLDEST_PROTOCOL, PROTOCOL, read_frame, write_frame};
 
 use super::World;
 use crate::previous;
@@ -24,11 +24,16 @@ impl World {
         from: usize,
         to: Option<usize>,
     ) -> Result<Vec<u8>, String> {
-        if [from].into_iter().chain(to).all(|host| self.hosts[host].version == PROTOCOL) {
+        let are_current = [from].into_iter().chain(to).all(|host| self.hosts[host].version == PROTOCOL);
+        if are_current && !self.plan.upgrades {
             return Ok(frame);
         }
         let mut messages = read_frame(&frame).map_err(|e| format!("a node sent a malformed frame: {e}"))?;
-        messages.retain_mut(|message| previous::translate(message).is_ok());
+        // Only a cluster that the previous release has created can go back to it.
+        let may_found =
+            |message: &Message| matches!(message, Message::Hello { hello } if hello.cluster_id.is_none());
+        messages
+            .retain_mut(|message| are_current && !may_found(message) || previous::translate(message).is_ok());
         Ok(write_frame(&messages))
     }
 }
