@@ -71,6 +71,7 @@ use crate::wire::PROTOCOL;
 
 use client::status::Published;
 use client::{Remote, Requests, Watches};
+use dispatch::Rest;
 pub(crate) use durability::created_for;
 use durability::{CatchUp, Digests, Expected, RoundZero, Stall, Store};
 #[allow(deprecated)]
@@ -118,6 +119,7 @@ pub struct Replica {
     compaction: Compaction,
     status: Published,
     quotas: Quotas,
+    rest: Rest,
     #[cfg(feature = "rooms")]
     notices: room::Notices,
     #[cfg(feature = "rooms")]
@@ -226,6 +228,7 @@ impl Replica {
             compaction: Compaction::default(),
             status: Published::default(),
             quotas: Quotas::default(),
+            rest: Rest::default(),
             #[cfg(feature = "rooms")]
             notices: room::Notices::default(),
             #[cfg(feature = "rooms")]

@@ -8,16 +8,21 @@ use crate::types::Seat;
 use crate::wire::{EchoId, Message};
 
 impl Replica {
+    /// Whether this node waits for replies of seats.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.registers.is_waiting()
+            || self.remote.is_waiting()
+            || self.detector.is_waiting()
+            || self.pause.is_active()
+    }
+
     /// Sends an echo if this node waits for anything. `period` is the interval of the timer that calls this.
     pub(super) fn send_echo(&mut self, period: Duration) {
+        let is_waiting = self.is_waiting();
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         let (links, _) = electorate.probed();
         // An outage says nothing about the pace after it.
         let is_linked = if electorate.may_vote() { electorate.has_quorum() } else { !links.is_empty() };
-        let is_waiting = self.registers.is_waiting()
-            || self.remote.is_waiting()
-            || self.detector.is_waiting()
-            || self.pause.is_active();
         let follows_up = cx.pace.follows_up(cx.now, is_waiting) && electorate.may_vote();
         let is_needed = is_linked && (is_waiting || follows_up) && cx.rules.timeouts_follow_pace();
         let Some(number) = cx.pace.next_echo(cx.now, period, is_needed).map(EchoId::to_wire) else { return };

@@ -63,6 +63,7 @@ impl Replica {
             }
             Event::Left(_) => {}
             Event::ElectorateChanged => {
+                self.record_activity();
                 self.update_probed_seats();
                 self.quota_handler().review_quotas();
                 self.propose_seats();

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::misrouted;
+use super::rest::is_routine;
 use crate::codec::{Malformed, decode};
 use crate::replica::Replica;
 use crate::replica::client::{Request, Response};
@@ -65,6 +66,9 @@ impl Replica {
     /// Checks the sender of a message against the [table](crate::wire::Source), and passes the message on.
     #[inline]
     fn handle_message(&mut self, link: LinkId, mut message: Message) {
+        if !is_routine(&message) {
+            self.record_activity();
+        }
         match message.source() {
             Source::Anyone => self.handle_handshake(link, message),
             Source::Greeted => {

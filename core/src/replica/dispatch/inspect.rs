@@ -46,6 +46,7 @@ impl Replica {
             catch_up: _,
             digests: _,
             stall: _,
+            rest: _,
             transfer: _,
             snapshots: _,
             // Models make no backups, and have too few vacant keys for compaction.

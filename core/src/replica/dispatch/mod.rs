@@ -11,6 +11,7 @@
 //! | `queues` | Places in queues, also between seats that have no link |
 //! | `calls` | Client requests |
 //! | `timers` | Expired timers |
+//! | `rest` | The slower timers of an idle node among tabs |
 //! | `ttl_timers` | The time that counts towards a TTL, and the timers of other seats |
 //! | `hedging` | Probes, and the requests that wait for slow seats |
 //! | `syncs` | The syncs that listings and prefix watches wait for |
@@ -34,6 +35,7 @@ mod paxos;
 mod progress;
 mod queues;
 mod quotas;
+mod rest;
 mod seats;
 mod stopping;
 mod syncs;
@@ -46,6 +48,8 @@ use super::reconfig::TransferHandler;
 use super::runtime::{Event, Input, Origin};
 use crate::types::Error;
 
+pub(super) use rest::Rest;
+
 /// A handler has got another handler's message. A release build drops it, which is as safe as its loss.
 #[track_caller]
 fn misrouted() {
@@ -54,6 +58,10 @@ fn misrouted() {
 
 impl Replica {
     pub(super) fn dispatch(&mut self, input: Input) {
+        // Replies to heartbeats wait for a batch.
+        if !matches!(input, Input::Tick | Input::Persisted | Input::Frame { .. }) {
+            self.record_activity();
+        }
         let cx = &mut self.cx;
         match input {
             Input::LinkUp { link, .. } if self.stall.is_withdrawn() => {

@@ -12,7 +12,7 @@ impl Replica {
     /// `previous`.
     pub(in crate::replica) fn check_clock(&mut self, previous: Duration) {
         let elapsed = self.cx.now.saturating_sub(previous);
-        let was_paused = was_paused(&self.cx.settings, elapsed);
+        let was_paused = was_paused(&self.cx.settings, self.gap_since(previous));
         if self.cx.started.is_some() {
             self.count_towards_ttls(elapsed, was_paused);
         }
@@ -37,11 +37,19 @@ impl Replica {
             self.spare.restart();
         }
         self.sessions.check_suspension(cx);
+        if was_paused {
+            self.record_activity();
+        }
     }
 
     pub(in crate::replica) fn fire_timers(&mut self) {
+        let mut has_ticked = false;
         while let Some(timer) = self.cx.timers.take_due(self.cx.now) {
+            has_ticked |= timer == Timer::Housekeeping;
             self.handle_timer(timer);
+        }
+        if has_ticked {
+            self.rest_if_idle();
         }
         self.advance_probes();
         if self.registers.attempts.next_timer().is_some_and(|at| at <= self.cx.now) {

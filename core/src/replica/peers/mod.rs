@@ -24,7 +24,7 @@ use crate::replica::runtime::{
     Context, Event, FRAME, Identity, MAX_WAITING, Outbox, PartHeader, Parts, Timer,
 };
 use crate::rules::Rules;
-use crate::settings::{Settings, millis};
+use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Incarnation, KeyId, Seat};
@@ -38,6 +38,7 @@ pub(crate) use conflicts::copy_advice;
 use copies::Report;
 pub(crate) use electorate::Electorate;
 pub(crate) use paths::Paths;
+pub(crate) use silence::rest_interval;
 use silence::{Growth, shortest_timeout};
 use voting::Voting;
 
@@ -443,7 +444,7 @@ impl Peers {
 
     /// Pings the links that need it, repeats `Hello` where necessary, and closes the links that have timed out.
     pub(crate) fn ping(&mut self, cx: &mut Context, membership: &Membership, durably_learned: u64) {
-        let Settings { heartbeat, peer_timeout, .. } = cx.settings;
+        let heartbeat = cx.settings.heartbeat;
         cx.timers.set(cx.after(heartbeat), Timer::Ping);
         self.end_doubt(cx, membership);
         self.expire_growth(cx.now);
@@ -458,7 +459,7 @@ impl Peers {
             };
             // Observers ping the seats, so a seat pings one only when it falls silent. A hidden tab, whose timers are
             // throttled, still replies. Only pongs shorten a timeout that one slow round trip has extended.
-            let silent = cx.after(heartbeat) >= link.heard.saturating_add(peer_timeout * 3 / 5);
+            let silent = link.is_falling_silent(cx);
             if hello.claim.is_some() || cx.me.seat.is_none() || silent || link.round_trip > heartbeat / 4 {
                 pinged.push(name);
             }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::{Link, Membership, Peers};
 use crate::replica::runtime::Context;
+use crate::replica::time::constants::rest::MAX_REST;
 use crate::replica::time::constants::silence::{CROWDED_TIMEOUT, GROWTH_PERIOD};
 use crate::settings::{Settings, millis};
 use crate::transport::{CloseReason, LinkId};
@@ -29,7 +30,36 @@ impl Default for Growth {
     }
 }
 
+impl Link {
+    /// The longest time between the pings of a healthy peer, or between its replies.
+    pub(super) fn ping_interval(&self, settings: &Settings) -> Duration {
+        if self.attested { rest_interval(settings) } else { settings.heartbeat }
+    }
+
+    /// Whether the peer's pings are so late that this node has to send its own.
+    pub(super) fn is_falling_silent(&self, cx: &Context) -> bool {
+        let Settings { heartbeat, peer_timeout, .. } = cx.settings;
+        let rest = self.ping_interval(&cx.settings) - heartbeat;
+        cx.after(heartbeat) >= self.heard.saturating_add(rest + peer_timeout * 3 / 5)
+    }
+}
+
 impl Peers {
+    /// Whether all seats are linked, and all peers respond on attested links. A room dates its copies by pings.
+    pub(crate) fn allows_rest(&self, cx: &Context) -> bool {
+        let is_settled = |link: &Link| link.attested && link.hello.is_some() && !link.is_falling_silent(cx);
+        let electorate = &self.electorate;
+        let linked = match cx.me.seat {
+            Some(_) => electorate.voter_links().len() + 1,
+            None => electorate.claimant_links().len(),
+        };
+        !self.is_in_room
+            && !self.links.is_empty()
+            && linked == electorate.seats().count()
+            && (cx.me.seat.is_none() || electorate.may_vote())
+            && self.links.values().all(is_settled)
+    }
+
     pub(crate) fn up_since(&self, link: LinkId) -> Option<Duration> {
         self.links.get(&link).map(|link| link.up_since)
     }
@@ -104,6 +134,11 @@ impl Peers {
             link.round_trip = cx.now.saturating_sub(sent).max(link.round_trip * eighths / 8);
         }
     }
+}
+
+/// The interval between the pings of an idle node whose links are all attested.
+pub(crate) fn rest_interval(settings: &Settings) -> Duration {
+    settings.peer_timeout.min(MAX_REST).max(settings.heartbeat)
 }
 
 /// The silence after which a fast link is closed. A healthy link is silent between heartbeats.

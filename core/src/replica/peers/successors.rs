@@ -97,7 +97,7 @@ impl Peers {
             let is_predecessor =
                 self.reporter(cx, name).is_some_and(|claim| precedes(claim, successor.claim));
             let Some(link) = self.links.get(&name).filter(|_| is_predecessor) else { continue };
-            let silence = (cx.settings.heartbeat + link.round_trip) * 2;
+            let silence = (link.ping_interval(&cx.settings) + link.round_trip) * 2;
             if cx.now >= link.heard.saturating_add(silence) {
                 self.close(cx, membership, name, CloseReason::restarted());
             } else {

@@ -84,13 +84,19 @@ impl Timers {
         earlier(self.sort_at, self.by_time.first().map(|(at, _)| *at))
     }
 
+    /// Makes [`next`](Self::next) exact, which it is not after a new timer was postponed.
+    pub(crate) fn sort(&mut self) {
+        self.sort_at = None;
+        for (timer, at) in std::mem::take(&mut self.recent) {
+            self.deadlines.insert(timer.clone(), at);
+            self.by_time.insert((at, timer));
+        }
+    }
+
     /// Removes and returns the earliest timer, if it has expired.
     pub(crate) fn take_due(&mut self, now: Duration) -> Option<Timer> {
-        if self.sort_at.take_if(|at| *at <= now).is_some() {
-            for (timer, at) in std::mem::take(&mut self.recent) {
-                self.deadlines.insert(timer.clone(), at);
-                self.by_time.insert((at, timer));
-            }
+        if self.sort_at.is_some_and(|at| at <= now) {
+            self.sort();
         }
         let (at, timer) = self.by_time.first()?;
         if *at > now {

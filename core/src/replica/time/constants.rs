@@ -13,6 +13,17 @@ pub(crate) mod clock {
     pub(crate) const TOLERANCE: Duration = Duration::from_secs(1);
 }
 
+/// Idle nodes among tabs.
+pub(crate) mod rest {
+    use super::Duration;
+
+    /// The idle heartbeats before a node rests. By then it has repeated what may have been lost several times.
+    pub(crate) const QUIET_HEARTBEATS: u32 = 10;
+
+    /// The longest rest. A seat still [confirms a watch](super::walks::CONFIRM_AFTER) before its observer gives up.
+    pub(crate) const MAX_REST: Duration = Duration::from_secs(3);
+}
+
 /// Forwarded calls.
 pub(crate) mod remote {
     use super::Duration;

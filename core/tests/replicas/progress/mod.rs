@@ -1,5 +1,6 @@
 //! With default settings, work finishes in a slow or overloaded cluster, within a time that scales with its delays.
 
+mod rest;
 mod world;
 
 use std::time::Duration;

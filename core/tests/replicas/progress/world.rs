@@ -63,6 +63,14 @@ pub(super) struct World {
     pub(super) now: u64,
     pub(super) messages: usize,
     pub(super) frames: usize,
+    /// The turns that only a timer has caused.
+    pub(super) ticks: usize,
+    /// The batches that have written anything.
+    pub(super) writes: usize,
+    /// The links that nodes have closed.
+    pub(super) closed: usize,
+    /// The reports of seats that a session's owner has failed.
+    pub(super) lost: usize,
     pub(super) session: Option<SessionId>,
     /// The last published state of a session.
     pub(super) state: Option<SessionState>,
@@ -106,6 +114,19 @@ impl World {
         for (link, _) in self.links.clone().into_iter().filter(|(_, ends)| ends.0 == name || ends.1 == name) {
             self.close(name, link, self.now);
         }
+    }
+
+    /// Kills a node, and tells its peers that it is dead.
+    pub(super) fn exit(&mut self, name: u8) {
+        for (link, _) in self.links.clone().into_iter().filter(|(_, ends)| ends.0 == name || ends.1 == name) {
+            self.send(name, link, self.now, Input::LinkDown { link, gone: true });
+        }
+        self.kill(name);
+    }
+
+    /// Stops a node for good, while its links stay up.
+    pub(super) fn freeze(&mut self, name: u8) {
+        self.nodes.remove(&name);
     }
 
     /// Breaks the link between two nodes for good. `one` is the lower.
@@ -217,6 +238,7 @@ impl World {
         let node = self.nodes.get_mut(&name).unwrap();
         let arrived = || Some(node.inbox.first_entry().filter(|first| first.key().0 <= self.now)?.remove());
         let inputs: Vec<Input> = std::iter::from_fn(arrived).take(TURN).collect();
+        self.ticks += usize::from(inputs.is_empty());
         for input in if inputs.is_empty() { vec![Input::Tick] } else { inputs } {
             let messages =
                 if let Input::Frame { bytes, .. } = &input { read_frame(bytes).unwrap().len() } else { 0 };
@@ -233,6 +255,7 @@ impl World {
                 Output::Persist(_) if self.hung == Some(name) => {}
                 Output::Persist(batch) => {
                     let is_empty = batch.puts.is_empty() && batch.removes.is_empty();
+                    self.writes += usize::from(!is_empty);
                     let took = if is_empty { 0 } else { self.jittered(delays.sync) };
                     self.post(name, now + took, Input::Persisted);
                 }
@@ -240,7 +263,11 @@ impl World {
                 Output::Send { link, frame } => {
                     self.send(name, link, now, Input::Frame { link, bytes: frame })
                 }
-                Output::Close { link, .. } => self.close(name, link, now),
+                Output::Close { link, .. } => {
+                    self.closed += 1;
+                    self.close(name, link, now);
+                }
+                Output::Lost { .. } => self.lost += 1,
                 Output::Reply { call, outcome } => drop(self.outcomes.insert(call, outcome)),
                 Output::Opened { result, .. } => self.session = result.ok(),
                 Output::Session { state, .. } => self.state = Some(state),

@@ -1,0 +1,121 @@
+//! Idle nodes on attested links rest, and react as soon as if they did not.
+
+use std::time::Duration;
+
+use paxoskv_core::replica::Input;
+use paxoskv_core::wire::Outcome;
+use paxoskv_core::{CallId, Lease, Rules};
+use paxoskv_support::stepped::{get, key, put, watch};
+
+use super::world::{MS, SECOND, World};
+
+const OBSERVER: u8 = 4;
+const PEER_TIMEOUT: u64 = 3 * SECOND;
+
+/// Three seats and an observer with the settings of tabs. The observer has a key in its session, and a watch.
+fn idle(attested: bool, idle_for: u64) -> World {
+    let mut world = World::new(Rules::default(), 1);
+    (world.attested, world.delays.one_way) = (attested, MS);
+    world.settings.peer_timeout = Duration::from_micros(PEER_TIMEOUT);
+    world.settings.session_grace = Duration::from_secs(90);
+    world.settings.suspend_after = Duration::from_secs(75);
+    world.begin(3);
+    world.input(OBSERVER, Input::OpenSession { call: CallId(u64::MAX), timeout: None });
+    assert!(world.until(SECOND, |world| world.session.is_some()));
+    let lease = world.session.unwrap().lease();
+    assert!(world.run(OBSERVER, put(&key("lock"), "held", vec![lease]), 1));
+    world.call(OBSERVER, watch(&key("watched")));
+    world.pass(idle_for);
+    world
+}
+
+/// Worlds at each second of a rest.
+fn resting() -> impl Iterator<Item = World> {
+    (0..3).map(|seconds| idle(true, (20 + seconds) * SECOND))
+}
+
+/// The frames and the wake-ups by timers in a minute.
+fn cost(world: &mut World) -> (usize, usize) {
+    (world.frames, world.ticks) = (0, 0);
+    world.pass(60 * SECOND);
+    (world.frames, world.ticks)
+}
+
+/// Whether seat 1 finds a key vacant.
+fn is_vacant(world: &mut World, name: &str) -> bool {
+    let call = world.call(1, get(&key(name)));
+    assert!(world.finish(&[call], 200 * MS));
+    matches!(world.outcomes[&call], Outcome::Absent { .. })
+}
+
+#[test]
+fn idle_nodes_rest_only_on_attested_links() {
+    let (frames, ticks) = cost(&mut idle(false, 20 * SECOND));
+    assert!(frames > 2_000 && ticks > 700, "{frames} frames, {ticks} ticks");
+    let mut world = idle(true, 20 * SECOND);
+    let (frames, ticks) = cost(&mut world);
+    assert!(frames < 520 && ticks < 120, "{frames} frames, {ticks} ticks");
+    assert_eq!(world.closed, 0);
+    assert!(world.state.is_none_or(|state| state.suspensions == 0));
+}
+
+#[test]
+fn a_dead_owner_loses_its_key_at_once() {
+    for mut world in resting() {
+        world.exit(OBSERVER);
+        world.pass(100 * MS);
+        assert!(is_vacant(&mut world, "lock"));
+    }
+}
+
+#[test]
+fn an_unlinked_owner_loses_its_key_after_the_grace() {
+    for mut world in resting() {
+        world.kill(OBSERVER);
+        world.pass(89 * SECOND + 700 * MS);
+        assert_eq!(world.lost, 0);
+        assert!(world.until(500 * MS, |world| world.lost > 0));
+    }
+}
+
+#[test]
+fn calls_avoid_a_hung_seat() {
+    for (mut world, seat) in resting().zip(1..) {
+        world.freeze(seat);
+        let puts: Vec<_> =
+            (0..6).map(|n| world.call(OBSERVER, put(&key(&n.to_string()), "value", Vec::new()))).collect();
+        assert!(world.finish(&puts, 200 * MS));
+    }
+}
+
+#[test]
+fn links_to_a_hung_node_close_within_seven_peer_timeouts() {
+    for name in [1, OBSERVER] {
+        for mut world in resting() {
+            world.freeze(name);
+            world.pass(6 * PEER_TIMEOUT - 100 * MS);
+            assert_eq!(world.closed, 0);
+            assert!(world.until(PEER_TIMEOUT + 600 * MS, |world| world.closed == 3));
+        }
+    }
+}
+
+#[test]
+fn a_deadline_ends_on_time() {
+    for mut world in resting() {
+        let lease = Lease::Deadline { unix_ms: (world.now + 20 * SECOND) / MS, nonce: [1; 16] };
+        assert!(world.run(1, put(&key("brief"), "value", vec![lease]), 1));
+        world.pass(19 * SECOND + 500 * MS);
+        let writes = world.writes;
+        assert!(world.until(800 * MS, |world| world.writes > writes));
+    }
+}
+
+#[test]
+fn a_sleep_during_a_rest_closes_no_link() {
+    for mut world in resting() {
+        world.now += 30 * SECOND;
+        world.pass(10 * SECOND);
+        assert_eq!(world.closed, 0);
+    }
+}
