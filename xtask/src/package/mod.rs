@@ -1,6 +1,7 @@
 //! The npm package: `web/pkg`.
 
 mod function_order;
+mod panics;
 mod wasm_opt;
 mod workerd;
 
@@ -172,12 +173,16 @@ fn build_qr_encoder(package: &Path) -> Result<(), String> {
 
 /// Makes the bindings.
 fn bind(built: &Path, made: &Path) -> Result<(), String> {
+    let module = panics::replace_with_traps(&fs::read(built).map_err(failed(built))?);
+    let trapping = built.with_extension("trapping.wasm");
+    let module = module.map_err(|error| format!("{}: {error}", built.display()))?;
+    fs::write(&trapping, module).map_err(failed(&trapping))?;
     run(command(WASM_BINDGEN.need()?)
         .args(["--target", "web", "--out-name", "paxoskv"])
         // With the names of functions the download would be half as large again.
         .args(["--remove-name-section", "--remove-producers-section", "--out-dir"])
         .arg(made)
-        .arg(built))?;
+        .arg(trapping))?;
     ["paxoskv.js", "paxoskv_bg.wasm"].map(|name| made.join(name)).iter().try_for_each(|file| {
         let mut bytes = fs::read(file).map_err(failed(file))?;
         shorten_hashes(&mut bytes);
