@@ -1,6 +1,5 @@
 // Lite and the full builds share neither keys nor locks, so a site that changes its import can have two leaders.
 
-import { ignore } from "./errors.js";
 import { warn } from "./warn.js";
 
 /**
@@ -9,12 +8,9 @@ import { warn } from "./warn.js";
  * @param {string} name The cluster's.
  * @param {string} prefix That of the other entry's locks.
  */
-export function warnIfMixed(name, prefix) {
-  const look = async () => {
-    const { held = [] } = await navigator.locks.query();
-    if (!held.some((lock) => lock.name?.startsWith(prefix))) return;
-    const entries = '"paxoskv" and "paxoskv/lite", which share no keys, locks or leaders';
-    warn(`tabs use ${JSON.stringify(name)} with both ${entries}: reload the older tabs`);
-  };
-  return look().catch(ignore);
+export async function warnIfMixed(name, prefix) {
+  const { held = [] } = await navigator.locks.query();
+  if (!held.some((lock) => lock.name?.startsWith(prefix))) return;
+  const entries = '"paxoskv" and "paxoskv/lite", which share no keys, locks or leaders';
+  warn(`tabs use ${JSON.stringify(name)} with both ${entries}: reload the older tabs`);
 }

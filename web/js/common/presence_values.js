@@ -4,7 +4,7 @@ import { invalid } from "./errors.js";
 import { tagOf } from "./realms.js";
 
 /** The classes that are rebuilt from a list of their items. */
-const COLLECTION = /^(Map|Set|(Big)?(Int|Uint|Float)\d+(Clamped)?Array)$/;
+const CONTAINER = /^(Object|Array|Map|Set|(Big)?(Int|Uint|Float)\d+(Clamped)?Array)$/;
 
 /** Deeper values are taken for cycles. */
 const MAX_DEPTH = 64;
@@ -12,15 +12,14 @@ const MAX_DEPTH = 64;
 /** @type {(value: any, depth?: number) => unknown} */
 export function pack(value, depth = 0) {
   const tag = tagOf(value);
-  /** @param {Iterable<unknown>} items */
-  const packAll = (items) => [tag, Array.from(items, (item) => pack(item, depth + 1))];
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (value === undefined) return [];
   if (tag === "Number" || tag === "BigInt") return [tag, String(value)];
   if (tag === "Date") return [tag, String(value.getTime())];
-  if (depth < MAX_DEPTH && tag === "Object") return packAll(Object.entries(value));
-  if (depth < MAX_DEPTH && (tag === "Array" || COLLECTION.test(tag))) return packAll(value);
-  throw invalid(`value: presence cannot hold ${depth < MAX_DEPTH ? `a ${tag}` : "a cycle"}; use plain data`);
+  if (depth === MAX_DEPTH || !CONTAINER.test(tag)) {
+    throw invalid(`value: presence cannot hold a ${depth === MAX_DEPTH ? "cycle" : tag}; use plain data`);
+  }
+  return [tag, Array.from(tag === "Object" ? Object.entries(value) : value, (item) => pack(item, depth + 1))];
 }
 
 /** @type {(packed: unknown) => unknown} */
@@ -33,5 +32,5 @@ export function unpack(packed) {
   if (tag === "Date") return new Date(Number(contents));
   const items = contents.map(unpack);
   if (tag === "Object") return Object.fromEntries(items);
-  return COLLECTION.test(tag) ? new (Reflect.get(globalThis, tag))(items) : items;
+  return tag !== "Array" && CONTAINER.test(tag) ? new (Reflect.get(globalThis, tag))(items) : items;
 }

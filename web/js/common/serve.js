@@ -1,6 +1,5 @@
 // `election.serve`, and the caller's side of it. `types/serve.d.ts` documents both.
 
-import { checkOnRead } from "./checked_signal.js";
 import { PaxosError, ignore, invalid, messageOf, throwUncaught } from "./errors.js";
 import { anySignal } from "./signals.js";
 import { sleep } from "./sleep.js";
@@ -14,12 +13,13 @@ import { warn } from "./warn.js";
  * @typedef {object} Host An entry's election.
  * @property {AbortSignal} leaving
  * @property {(options: ServeOptions) => Promise<Held>} campaign
- * @property {(held: Held) => AbortSignal} ended Unlike `held.signal`, it is aborted by a release too.
+ * @property {(held: Held, signal: AbortSignal) => AbortSignal} untilEnded Adds a loss or a release to a signal.
  * @property {(held: Held, signal: AbortSignal) => AsyncIterable<Message>} requests
  */
 
 /** An answer with one of these properties stands for the handler's error, or for the end of the leadership. */
-const [THROWN, LOST] = ["paxoskv.thrown", "paxoskv.lost"];
+const THROWN = "paxoskv.thrown";
+const LOST = "paxoskv.lost";
 
 /** How long a handler can still answer after its leadership has ended, in milliseconds. */
 const GRACE = 1_000;
@@ -79,7 +79,7 @@ export class Server {
       let held;
       try {
         held = await (given ? unlessAborted(given, signal) : this.#host.campaign({ ...options, signal }));
-        await this.#lead(held, handler, options, anySignal(signal, held.signal, this.#host.ended(held)));
+        await this.#lead(held, handler, options, signal);
       } catch (error) {
         if (!given && PERMANENT.includes(Object(error).code)) throw error;
         if (!given && !signal.aborted && !held?.signal.aborted) warn(`serve campaigns again: ${messageOf(error)}`);
@@ -94,25 +94,23 @@ export class Server {
     }
   }
 
-  /** @type {(held: Held, handler: Handler, options: ServeOptions, signal: AbortSignal) => Promise<void>} */
-  async #lead(held, handler, { onLead, concurrent }, signal) {
-    if (signal.aborted) return;
+  /** @type {(held: Held, handler: Handler, options: ServeOptions, served: AbortSignal) => Promise<void>} */
+  async #lead(held, handler, { onLead, concurrent }, served) {
     const [over, abandoned] = [new AbortController(), new AbortController()];
-    const release = () => (over.abort(), held.release());
-    // Reading `held.signal` looks at the clock, which a tab that was busy or asleep needs.
-    const checked = checkOnRead(anySignal(signal, over.signal), () => held.signal.aborted);
-    const leadership = { fencingToken: held.fencingToken, signal: checked, release };
+    const signal = this.#host.untilEnded(held, anySignal(served, over.signal));
+    if (signal.aborted) return;
+    const leadership = { fencingToken: held.fencingToken, signal, release: () => (over.abort(), held.release()) };
     const start = async () => onLead?.(leadership);
-    const fail = (/** @type {unknown} */ error) => leadership.signal.aborted || (throwUncaught(error), over.abort());
+    const fail = (/** @type {unknown} */ error) => signal.aborted || (throwUncaught(error), over.abort());
     try {
-      await unlessAborted(start().catch(fail), leadership.signal);
-      for await (const request of this.#host.requests(held, leadership.signal)) {
-        if (leadership.signal.aborted) return void request.answer({ [LOST]: true }).catch(ignore);
+      await unlessAborted(start().catch(fail), signal);
+      for await (const request of this.#host.requests(held, signal)) {
+        if (signal.aborted) return void request.answer({ [LOST]: true }).catch(ignore);
         const answered = answer(request, () => handler(request.data, leadership), abandoned.signal);
-        if (!concurrent) await unlessAborted(answered, leadership.signal);
+        if (!concurrent) await unlessAborted(answered, signal);
       }
     } catch (error) {
-      if (!leadership.signal.aborted) throw error;
+      if (!signal.aborted) throw error;
     } finally {
       // A member that leaves needs no timer: its callers notice that by themselves.
       sleep(GRACE, this.#host.leaving).then(() => abandoned.abort(), ignore);
@@ -135,7 +133,17 @@ async function answer(request, handle, abandoned) {
   }
 }
 
+/** @type {(found: Found) => Found} Throws what the answer of a leader stands for, unless that is a result. */
+export function resultOf(found) {
+  const { [THROWN]: thrown, [LOST]: isLost } = Object(found.value);
+  if (isLost) throw new PaxosError("Timeout", "the leader has stepped down; the request may have run");
+  if (thrown) throw Object.assign(new Error(), thrown);
+  return found;
+}
+
 /**
+ * A node reports a lost leader as a timeout, which differs from the call's own only by being early.
+ *
  * @param {(timeout: number) => Promise<Found>} ask Sends the request once, and gets the time that is left.
  * @param {{ timeout?: number, signal?: AbortSignal, retry?: boolean }} options
  */
@@ -143,11 +151,7 @@ export async function callLeader(ask, { timeout = Infinity, signal, retry }) {
   const end = performance.now() + timeout;
   for (let left = timeout; ; left = Math.max(end - performance.now(), 0)) {
     try {
-      const found = await ask(left);
-      const { [THROWN]: thrown, [LOST]: isLost } = Object(found.value);
-      if (isLost) throw new PaxosError("Timeout", "the leader has stepped down; the request may have run");
-      if (thrown) throw Object.assign(new Error(), thrown);
-      return found;
+      return resultOf(await ask(left));
     } catch (error) {
       const isEarly = !signal?.aborted && performance.now() < end - ROUNDING;
       if (!(error instanceof PaxosError && error.code === "Timeout" && isEarly)) throw error;

@@ -6,7 +6,7 @@
 import { PaxosError, ignore } from "./errors.js";
 import { pack, unpack } from "./presence_values.js";
 import { anySignal } from "./signals.js";
-import { firstAborted, onAbort, unlessAborted } from "./waiting.js";
+import { firstAborted, onAbort } from "./waiting.js";
 
 /** @import { Iteration } from "../types/cluster.js" */
 /** @import { ListedMember, Presence } from "../types/presence.js" */
@@ -52,7 +52,7 @@ export class TabPresence {
     set: async (value, options) => {
       const packed = pack(value);
       if (JSON.stringify(packed).length > MAX_VALUE) throw new PaxosError("TooLarge", "value: too large for presence");
-      await this.#host.call(options, (signal) => ((this.#value = packed), unlessAborted(this.#update(), signal)));
+      await this.#host.call(options, () => ((this.#value = packed), this.#update()));
     },
     list: async (options) => this.#host.call(options, async () => this.#show(await this.#entries())),
     watch: (options) => this.#host.iterate(options, (signal) => this.#lists(signal)),
@@ -62,9 +62,7 @@ export class TabPresence {
   constructor(host) {
     this.#host = host;
     this.#prefix = `paxoskv-presence/${JSON.stringify(host.scope)}`;
-    for (const event of ["freeze", "resume"]) {
-      globalThis.document?.addEventListener(event, () => this.#freeze(event === "freeze"), { signal: host.leaving });
-    }
+    globalThis.document?.addEventListener("freeze", () => this.#freeze(), { signal: host.leaving });
     onAbort([host.leaving], () => this.#release());
   }
 
@@ -89,11 +87,12 @@ export class TabPresence {
     return (await Promise.all(others.map(reaches))).filter(Boolean).length;
   }
 
-  /** @param {boolean} isFrozen */
-  #freeze(isFrozen) {
-    this.#isFrozen = isFrozen;
-    if (isFrozen) this.#release();
-    else if (this.#address) this.#update().catch(ignore);
+  async #freeze() {
+    this.#isFrozen = true;
+    this.#release();
+    await new Promise((resolve) => document.addEventListener("resume", resolve, { once: true }));
+    this.#isFrozen = false;
+    if (this.#address) this.#update().catch(ignore);
   }
 
   #update() {
@@ -111,11 +110,11 @@ export class TabPresence {
     const lock = this.#prefix + JSON.stringify([memberId, ++this.#sequence, address.id, this.#value]);
     /** @type {() => void} */
     const release = await new Promise((granted, failed) => {
-      navigator.locks.request(lock, () => new Promise((free) => granted(() => free(undefined)))).catch(failed);
+      navigator.locks.request(lock, () => /** @type {Promise<void>} */ (new Promise(granted))).catch(failed);
     });
     this.#release();
     this.#release = release;
-    if (leaving.aborted || this.#isFrozen) return release();
+    if (leaving.aborted || this.#isFrozen || !this.#address) return release();
     const channel = new BroadcastChannel(this.#prefix);
     channel.postMessage(null);
     channel.close();
@@ -137,7 +136,7 @@ export class TabPresence {
       const [memberId, sequence, id, value] = JSON.parse(lock.slice(this.#prefix.length));
       return { lock, memberId, sequence, id, value: unpack(value) };
     });
-    entries.sort((one, other) => one.sequence - other.sequence);
+    entries.sort((one, other) => one.memberId.localeCompare(other.memberId) || one.sequence - other.sequence);
     return [...new Map(entries.map((entry) => [entry.memberId, entry])).values()];
   }
 
@@ -145,8 +144,7 @@ export class TabPresence {
   #show(entries) {
     return entries
       .filter(({ value }) => value !== undefined)
-      .map(({ id, memberId, value }) => ({ id, memberId, value, isSelf: memberId === this.#host.memberId }))
-      .sort((one, other) => (one.memberId < other.memberId ? -1 : 1));
+      .map(({ id, memberId, value }) => ({ id, memberId, value, isSelf: memberId === this.#host.memberId }));
   }
 
   /** @param {AbortSignal} over */

@@ -8,17 +8,17 @@ import { warn } from "../common/warn.js";
 import { Hold } from "./lite_lock.js";
 import { inTurn } from "./turns.js";
 import { anySignal } from "../common/signals.js";
-import { Tab, aborted, copied, iterate, restored, sleep, tabOf } from "./lite_tab.js";
+import { sleep } from "../common/sleep.js";
+import { firstAborted as aborted } from "../common/waiting.js";
+import { copied, tabOf } from "./lite_tab.js";
 import { AMBIGUOUS, isAmbiguousNumber } from "../common/ambiguous_keys.js";
-import { PaxosError, invalid } from "../common/errors.js";
+import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { bindMethods } from "../common/bound.js";
 import { warnIfMixed } from "../common/mixed_entries.js";
-import { Membership } from "../common/rejoin.js";
-import { handleOf } from "../common/rejoin_handle.js";
-import { Server, callLeader } from "../common/serve.js";
+import { Server, resultOf } from "../common/serve.js";
 import { TabPresence } from "../common/tab_presence.js";
-import { Store } from "./store.js";
-import { checkRevisable, isAt, refuseOlderTabs, revisionsLock, shown, versionOf } from "./mutable.js";
+import { Membership, restored } from "./membership.js";
+import { checkRevisable, isAt, refuseOlderTabs, shown, versionOf } from "./mutable.js";
 
 export { PaxosError };
 
@@ -34,24 +34,10 @@ export async function join(name, options) {
   if (!globalThis.navigator?.locks || !globalThis.indexedDB) {
     throw new PaxosError("Refused", "no Web Locks or IndexedDB: use https or localhost, and a 2024+ browser");
   }
-  const memberId = crypto.randomUUID();
-  const member = await joinOnce(name, scope, memberId, limits);
-  const again = (signal) => joinOnce(name, scope, memberId, { ...limits, signal, timeout: undefined });
-  return limits.rejoin ? handleOf(new Membership(member, again, limits)) : member.cluster;
-}
-
-async function joinOnce(name, scope, memberId, limits) {
-  const tab = new Tab(scope);
-  tab.throwOnLeave = limits.throwOnLeave;
-  const store = new Store(tab);
-  try {
-    await tab.call(limits, () => store.open().then(() => tab.live(revisionsLock(scope))));
-  } catch (error) {
-    tab.leave();
-    throw error;
-  }
-  warnIfMixed(name, `paxoskv/${name}/node/`);
-  return { cluster: new Cluster(name, tab, store, memberId), leaving: tab.over, dataId: store.identity };
+  const membership = new Membership(scope, limits);
+  await membership.join(limits);
+  warnIfMixed(name, `paxoskv/${name}/node/`).catch(ignore);
+  return new Cluster(name, membership);
 }
 
 function text(value, what) {
@@ -86,36 +72,44 @@ const ends = new WeakMap();
 
 /** A record has a `generation`, and a `value` or `vacant`. It may be `erasable`, and have an end: `until`, or that of its `owner`. */
 class Cluster {
-  #tab;
-  #store;
+  #membership;
   #presence;
   /** The signals of the updates that take their own turns. */
   #retries = new WeakSet();
   /** Keeps Vue from wrapping it in a proxy, through which private fields cannot be read. */
   [Symbol.toStringTag] = "Cluster";
 
-  constructor(name, tab, store, memberId) {
+  constructor(name, membership) {
     this.name = name;
-    this.#tab = tab;
-    this.#store = store;
-    this.closed = aborted(tab.over);
-    this.session = Promise.resolve({ id: tab.id, toString: () => tab.id });
+    this.#membership = membership;
+    this.closed = aborted(membership.over);
     this.#presence = new TabPresence({
-      scope: tab.scope,
-      memberId,
-      leaving: tab.over,
-      address: () => this.session,
-      call: (options, work) => tab.call(known(options), work),
-      iterate: (options, generate) => iterate(tab, known(options, "onQuorum").signal, generate),
+      scope: this.#tab.scope,
+      memberId: crypto.randomUUID(),
+      leaving: membership.over,
+      address: () => membership.call({}, async () => ({ id: this.#tab.id, ended: aborted(this.#tab.over) }), true),
+      call: (options, work) => membership.call(known(options), work, true),
+      iterate: (options, generate) => membership.iterate(known(options, "onQuorum").signal, generate),
     });
     this.presence = this.#presence.handle;
     bindMethods(this);
   }
 
+  get #tab() {
+    return this.#membership.tab;
+  }
+
+  get #store() {
+    return this.#membership.store;
+  }
+
+  get session() {
+    return this.#membership.joined?.then(() => this.#tab.session) ?? this.#tab.session;
+  }
+
   async leave(options) {
     noOptions(options);
-    this.#tab.quit = !this.#tab.throwOnLeave;
-    this.#tab.leave();
+    this.#membership.leave();
   }
 
   [DISPOSE]() {
@@ -141,15 +135,14 @@ class Cluster {
     }
   }
 
-  /** The records of a key, now and as they change. */
+  /** The records of a key, now and whenever they may have changed. */
   async *#records(id, over) {
-    let seen;
     while (!over.aborted) {
       const turn = new AbortController();
       try {
         const changed = this.#tab.on(({ changed }) => changed && indexedDB.cmp(changed, id) === 0, turn.signal);
         const record = await this.#read(id);
-        if (!isSame(seen, record)) yield (seen = record);
+        yield record;
         const ends = [changed, aborted(over, turn.signal)];
         // A timer stands still while the machine sleeps.
         if (record.until) ends.push(sleep(Math.min(record.until - Date.now(), 60_000), turn.signal));
@@ -167,11 +160,16 @@ class Cluster {
   }
 
   #states(id, options) {
+    const membership = this.#membership;
     const records = (over) => this.#records(id, over);
-    return iterate(this.#tab, known(options, "onQuorum").signal, async function* (over) {
+    let seen;
+    return membership.iterate(known(options, "onQuorum").signal, async function* (over) {
       for await (const record of records(over)) {
-        const { generation, vacant = false } = record;
-        yield { generation, vacant, ...(!vacant && shown(record)) };
+        const { generation, revision, vacant = false } = record;
+        // Generations start again when the data is cleared.
+        const version = [membership.store.identity, generation, revision, vacant].join();
+        if (version !== seen) yield { generation, vacant, ...(!vacant && shown(record)) };
+        seen = version;
       }
     });
   }
@@ -179,7 +177,7 @@ class Cluster {
   /** Makes a call that can make an update lose. */
   #change(id, limits, task) {
     const hasTurn = this.#retries.has(limits.signal);
-    return this.#tab.call(limits, (over) => (hasTurn ? task() : inTurn(this.#tab, id, over, task)));
+    return this.#membership.call(limits, (over) => (hasTurn ? task() : inTurn(this.#tab, id, over, task)));
   }
 
   async put(key, value, options) {
@@ -195,7 +193,9 @@ class Cluster {
     const [id, copy] = [idOf(key), copied(value)];
     const until = expiresIn === undefined ? undefined : Date.now() + expiresIn;
     const write = async () => {
+      const { over } = this.#tab;
       const owner = session === undefined ? undefined : await addressOf(session, "options.session");
+      over.throwIfAborted();
       const entry = { value: copy, erasable, until, owner };
       if (mutable) Object.assign(entry, { erasable: true, revision: 0 });
       for (;;) {
@@ -203,7 +203,7 @@ class Cluster {
         if (chosen && (chosen.won || !overwrites)) return chosen;
       }
     };
-    return mutable ? this.#change(id, limits, write) : this.#tab.call(limits, write);
+    return mutable ? this.#change(id, limits, write) : this.#membership.call(limits, write);
   }
 
   /** Resolves to `undefined` if the entry that was in the way has ended. */
@@ -246,7 +246,7 @@ class Cluster {
     const [, key] = id;
     if (typeof change !== "function") throw invalid("update: expected a function");
     const checked = known(options, "timeout expiresIn session");
-    return this.#tab.call(checked, async (signal) => {
+    return this.#membership.call(checked, async (signal) => {
       let took;
       const attempt = async () => {
         const found = await this.get(key, { signal });
@@ -267,11 +267,13 @@ class Cluster {
 
   async get(key, options) {
     const { wait, ...limits } = known(options, "timeout wait");
-    const id = idOf(key);
-    return this.#tab.call(limits, async (over) => {
-      const record = wait ? await this.#first(id, over, isThere) : await this.#read(id);
-      return record.vacant ? undefined : shown(record);
-    });
+    return this.#get(idOf(key), limits, wait);
+  }
+
+  async #get(id, limits, wait) {
+    const read = (over) => (wait ? this.#first(id, over, isThere) : this.#read(id));
+    const record = await this.#membership.call(limits, read, true);
+    return record.vacant ? undefined : shown(record);
   }
 
   async erase(key, options) {
@@ -313,7 +315,7 @@ class Cluster {
 
   /** Waits for a Web Lock, and puts the record that has the fencing token. */
   #take(id, value, { mode = "exclusive", ifAvailable, steal, ...limits }) {
-    return this.#tab.call(limits, async (over) => {
+    const take = async (over) => {
       for (;;) {
         await this.#tab.resumed;
         over.throwIfAborted();
@@ -330,14 +332,15 @@ class Cluster {
           if (steal || !hold.lost.aborted) throw error;
         }
       }
-    });
+    };
+    return this.#membership.call(limits, take, true);
   }
 
   #grant(id, mode, hold, record) {
     const { session, lost, ended } = hold;
     let released;
     // If the write fails, the record ends with its session.
-    const release = () => (released ??= this.#vacate(id, record).catch(() => {}).then(() => hold.free()));
+    const release = () => (released ??= this.#vacate(id, record).catch(ignore).then(() => hold.free()));
     this.#tab.open([session, mailboxOf(id, record)], ended);
     aborted(lost).then(release);
     const held = {
@@ -346,7 +349,7 @@ class Cluster {
       fencingToken: record.generation,
       signal: lost,
       session,
-      messages: (options) => this.#tab.messages(session, known(options, "signal").signal, ended),
+      messages: (options) => this.#messages(options, session, ended),
       detach() {
         throw invalid(`detach: ${UNSUPPORTED}`);
       },
@@ -382,36 +385,37 @@ class Cluster {
       return (office = await this.#take(id, copied(value), known(options, "timeout steal")));
     };
     const server = new Server({
-      leaving: this.#tab.over,
+      leaving: this.#membership.over,
       campaign: ({ value = null, signal }) => campaign(value, { signal }),
-      ended: (held) => ends.get(held),
+      untilEnded: (held, signal) => anySignal(signal, ends.get(held)),
       requests: (held, signal) => held.messages({ signal }),
     });
     return {
       campaign: (value, options) => server.adopt(campaign(value, options)),
       serve: (handler, options) => server.serve(handler, known(options, "value concurrent onLead")),
       resign: async (options) => office?.release(options),
-      leader: async (options) => {
-        const record = await this.#tab.call(known(options, "timeout", warn), () => this.#read(id));
-        return record.vacant ? undefined : shown(record);
-      },
+      leader: async (options) => this.#get(id, known(options, "timeout", warn)),
       observe: (options) => this.#states(id, options),
       call: async (request, options) => {
         const [limits, copy] = [known(options, "timeout retry"), copied(request)];
-        const attempt = (timeout) => this.#tab.call({ ...limits, timeout }, (over) => this.#ask(id, copy, over));
-        return callLeader(attempt, limits);
+        return this.#membership.call(limits, (over) => this.#ask(id, copy, limits.retry, over), limits.retry);
       },
     };
   }
 
   /** Asks whoever is in office, and the next one where nobody has received that. */
-  async #ask(id, request, over) {
+  async #ask(id, request, retry, over) {
     while (!over.aborted) {
       const leader = await this.#first(id, over, isThere);
       const isLost = (record) => !isSame(record, leader);
       const lost = (signal) => this.#first(id, anySignal(over, signal), isLost);
-      const answer = await this.#tab.send(mailboxOf(id, leader), request, true, lost);
-      if (answer) return { value: answer.value, generation: leader.generation };
+      try {
+        const answer = await this.#tab.send(mailboxOf(id, leader), request, true, lost);
+        if (answer) return resultOf({ value: answer.value, generation: leader.generation });
+      } catch (error) {
+        if (!(error instanceof PaxosError && error.code === "Timeout")) throw error;
+        if (!retry) throw Object.assign(error, { leaderLost: true });
+      }
       await sleep(100);
     }
     return undefined;
@@ -419,7 +423,7 @@ class Cluster {
 
   async #send(to, message, asks, options) {
     const [copy, limits] = [copied(message), known(options)];
-    return this.#tab.call(limits, async (over) => {
+    return this.#membership.call(limits, async (over) => {
       const address = await addressOf(to, "to");
       const lost = (signal) => Promise.race([this.#tab.gone(tabOf(address), signal), aborted(over, signal)]);
       const answer = await this.#tab.send(address, copy, asks, lost);
@@ -441,8 +445,14 @@ class Cluster {
     return this.#presence.broadcast((to, timeout) => this.send(to, copy, { ...limits, timeout }), limits);
   }
 
+  /** What comes to a session until it has `ended`, or else to each member. */
+  #messages(options, session, ended) {
+    const receive = (over) => this.#tab.receive(session ?? this.#tab.id, anySignal(over, ended));
+    return this.#membership.iterate(known(options, "signal").signal, receive);
+  }
+
   messages(options) {
-    const messages = this.#tab.messages(this.#tab.id, known(options, "signal").signal);
+    const messages = this.#messages(options);
     this.#presence.register();
     return messages;
   }

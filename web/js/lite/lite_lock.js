@@ -1,8 +1,10 @@
 // A Web Lock that a tab has, or waits for, for "paxoskv/lite".
 
-import { PaxosError } from "../common/errors.js";
+import { PaxosError, ignore } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
-import { aborted, probe, sleep } from "./lite_tab.js";
+import { sleep } from "../common/sleep.js";
+import { firstAborted as aborted, onAbort } from "../common/waiting.js";
+import { probe } from "./lite_tab.js";
 
 /** While others wait for a lock, its holder is asked whether it is there. It loses the lock when it has not answered so often. */
 const PINGS = 6;
@@ -29,7 +31,7 @@ export class Hold {
     this.#suffix = `:${encodeURIComponent(JSON.stringify(name))}`;
     /** It has a presence lock, as a tab has, so tabs of every release see it end. */
     this.session = tab.id + crypto.randomUUID() + this.#suffix;
-    for (const signal of [tab.over, tab.frozen]) aborted(signal, this.ended).then(() => this.#lose());
+    aborted(this.ended).then(onAbort([tab.over, tab.frozen], () => this.#lose()));
   }
 
   #lose() {
@@ -109,11 +111,9 @@ export class Hold {
     let missed = 0;
     this.#tab.on(({ pong }) => void (pong === this.#name && (missed = 0)), waited);
     while (!waited.aborted) {
-      const turn = new AbortController();
       missed += 1;
       this.#tab.say({ ping: this.#name });
-      await Promise.race([sleep(PING_EVERY, turn.signal), aborted(waited, turn.signal)]);
-      turn.abort();
+      await sleep(PING_EVERY, waited).catch(ignore);
       if (missed < PINGS || waited.aborted) continue;
       // One tab at a time takes it, and has it when the others ask again.
       const take = (lock) => lock && missed >= PINGS && !waited.aborted && (hangs.abort(), sleep(1_000));

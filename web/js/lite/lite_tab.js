@@ -1,17 +1,14 @@
 // A tab among others, for "paxoskv/lite": a Web Lock says that it is alive, and a BroadcastChannel carries what tabs say.
 
-import { DISPOSE } from "../common/dispose.js";
 import { PaxosError, REFUSE, invalid } from "../common/errors.js";
-import { anySignal } from "../common/signals.js";
+import { sleep } from "../common/sleep.js";
+import { firstAborted as aborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
 import { withoutProxies } from "./values.js";
 import { noOptions } from "./warnings.js";
 
 /** So many messages wait in a mailbox. */
 const MAILBOX = 1_000;
-
-/** Pending from when the page is left until it is restored. Errors wait for it, or they would be logged as uncaught. */
-export let restored;
 
 /** The id of the tab that an address belongs to, which is a UUID. */
 export const tabOf = (address) => address.slice(0, 36);
@@ -26,6 +23,7 @@ export function probe(name, options) {
 /** An address begins with the id of its tab, which has a mailbox under that alone, and one for each lock and office. */
 export class Tab {
   id = crypto.randomUUID();
+  session = Promise.resolve({ id: this.id, toString: () => this.id });
   /** A channel does not hear what it says itself, so there are two. */
   #ear;
   #mouth;
@@ -48,15 +46,7 @@ export class Tab {
       if (data.to?.startsWith(this.id)) this.#deliver(data);
       for (const listener of [...this.#listeners]) listener(data);
     };
-    // A browser may keep a page that was left, and its locks with it.
-    if (globalThis.window) addEventListener("pagehide", (event) => this.#hide(event), { signal: this.over });
     globalThis.document?.addEventListener("freeze", () => this.#freeze(), { signal: this.over });
-  }
-
-  #hide(event) {
-    // After an event that a script has dispatched, the page goes on running.
-    if (event.isTrusted) restored = new Promise((resolve) => addEventListener("pageshow", resolve, { once: true }));
-    this.leave();
   }
 
   async #freeze() {
@@ -78,7 +68,7 @@ export class Tab {
     });
   }
 
-  leave(reason = new PaxosError("Closed", "this tab has left")) {
+  leave(reason) {
     this.#over.abort(reason);
     this.#ear.close();
     this.#mouth.close();
@@ -95,22 +85,6 @@ export class Tab {
 
   isGone(address) {
     return probe(this.presence(address), { ifAvailable: true });
-  }
-
-  /** Runs `work` until it is aborted or times out, or this tab has left. It gets a signal for all three. */
-  async call({ signal, timeout }, work) {
-    const [late, done] = [new AbortController(), new AbortController()];
-    const over = anySignal(signal, this.over, late.signal);
-    over.throwIfAborted();
-    if (timeout < Infinity) {
-      sleep(timeout, done.signal).then(() => late.abort(new PaxosError("Timeout", "options.timeout has passed")));
-    }
-    try {
-      return await Promise.race([work(over), aborted(over, done.signal).then(() => over.throwIfAborted())]);
-    } finally {
-      done.abort();
-      await restored;
-    }
   }
 
   say(message) {
@@ -147,12 +121,8 @@ export class Tab {
     for (const { id, asks } of mailbox.splice(0)) if (asks) this.say({ re: id, isClosed: true });
   }
 
-  /** What comes to an address until `lost` is aborted. */
-  messages(address, signal, lost) {
-    return iterate(this, signal, (over) => this.#receive(address, anySignal(over, lost)));
-  }
-
-  async *#receive(address, over) {
+  /** What comes to an address until `over` is aborted. */
+  async *receive(address, over) {
     const mailbox = this.#mailboxes.get(address) ?? [];
     while (!over.aborted) {
       const turn = new AbortController();
@@ -212,56 +182,4 @@ export function copied(value) {
       throw invalid(`value: ${error}`);
     }
   }
-}
-
-/** Resolves when a signal is aborted, and does not wait for that any more once `done` is. */
-export function aborted(signal, done) {
-  return new Promise((resolve) => {
-    signal.addEventListener("abort", () => resolve(signal.reason), { once: true, signal: done });
-    if (signal.aborted) resolve(signal.reason);
-  });
-}
-
-/** Resolves after so many milliseconds, unless `signal` is aborted before. */
-export function sleep(time, signal) {
-  return new Promise((resolve) => {
-    // A timer has 31 bits.
-    const timer = setTimeout(() => resolve(time > 2e9 && sleep(time - 2e9, signal)), Math.min(time, 2e9));
-    signal?.addEventListener("abort", () => clearTimeout(timer));
-  });
-}
-
-/**
- * What an asynchronous generator yields until the signal is aborted. `return` ends it while `next` waits, too. So does
- * the application's `leave()`, which sets `tab.quit`, but an iteration that starts after that fails.
- */
-export function iterate(tab, signal, generate) {
-  const left = new AbortController();
-  const over = anySignal(signal, tab.over, left.signal);
-  const items = generate(over);
-  const isLate = tab.quit;
-  return {
-    async next() {
-      try {
-        const item = await items.next();
-        if (item.done && !left.signal.aborted) over.throwIfAborted();
-        return item;
-      } catch (error) {
-        if (isLate || !tab.quit) throw error;
-        return items.return();
-      } finally {
-        await restored;
-      }
-    },
-    async return() {
-      left.abort();
-      return items.return();
-    },
-    [DISPOSE]() {
-      return this.return();
-    },
-    [Symbol.asyncIterator]() {
-      return this;
-    },
-  };
 }

@@ -1,8 +1,8 @@
 // The IndexedDB store of "paxoskv/lite". It reconnects when the browser drops the connection, as Safari does while the
 // device sleeps, and leaves no transaction open while the page is frozen, which would block all other tabs.
 
-import { PaxosError, dataCleared, invalid } from "../common/errors.js";
-import { sleep } from "./lite_tab.js";
+import { PaxosError, dataCleared, ignore, invalid } from "../common/errors.js";
+import { sleep } from "../common/sleep.js";
 
 /** @typedef {import("./mutable.js").Stored | undefined} Stored */
 
@@ -41,14 +41,14 @@ export class Store {
         if (identity !== (this.identity ??= identity)) leave();
         request.result.onversionchange = leave;
         // Any read reconnects, and so finds out whether the data is still there.
-        request.result.onclose = () => this.transact(STORE).catch(() => {});
+        request.result.onclose = () => this.transact(STORE).catch(ignore);
         resolve(request.result);
       };
     }));
   }
 
   #close() {
-    this.#connection?.then((database) => database.close()).catch(() => {});
+    this.#connection?.then((database) => database.close()).catch(ignore);
     this.#connection = undefined;
   }
 

@@ -5,6 +5,7 @@
 
 import { warnIfAmbiguous } from "../common/ambiguous_keys.js";
 import { bindMethods } from "../common/bound.js";
+import { checkOnRead } from "../common/checked_signal.js";
 import { clock } from "../common/clock.js";
 import { DISPOSE } from "../common/dispose.js";
 import { encode } from "../common/encode.js";
@@ -12,6 +13,7 @@ import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
 import { count, read, seatNumber, sessionId, text, version } from "../common/options.js";
 import { Server, callLeader } from "../common/serve.js";
+import { anySignal } from "../common/signals.js";
 import { MIXED_TTL, mixesTtl } from "../common/update.js";
 import { unlessAborted } from "../common/waiting.js";
 import { retryOverloaded, timed } from "./calls.js";
@@ -368,7 +370,10 @@ class Election extends Handle {
     };
     const requests = (held, signal) => requestsOf(cluster, name, held, signal);
     const ended = (held) => this.#offices.find((office) => office.held === held)?.ended ?? AbortSignal.abort();
-    this.#server = new Server({ leaving: this.#tab.leaving, campaign, ended, requests });
+    // Reading `held.signal` looks at the clock, which a tab that was busy or asleep needs.
+    const untilEnded = (held, signal) =>
+      checkOnRead(anySignal(signal, held.signal, ended(held)), () => held.signal.aborted);
+    this.#server = new Server({ leaving: this.#tab.leaving, campaign, untilEnded, requests });
     bindMethods(this, true);
   }
 

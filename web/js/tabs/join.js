@@ -6,7 +6,6 @@ import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
 import { warnIfMixed } from "../common/mixed_entries.js";
 import { read, text } from "../common/options.js";
-import { Membership } from "../common/rejoin.js";
 import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
 import { Cluster, tabOf } from "../member/cluster.js";
@@ -16,6 +15,7 @@ import { OPTIONS } from "../member/plan.js";
 import { start } from "../member/start.js";
 import { joinFreeSeat } from "./free_seat.js";
 import { makePlan } from "./plan.js";
+import { Membership } from "./membership.js";
 import { fullHandleOf } from "./rejoin.js";
 import { TabCluster } from "./tab_cluster.js";
 
@@ -66,7 +66,7 @@ export function joinWith(imported, locate, loadMissingBuild) {
         return joinFreeSeat(joinWith, plan, signal, options.timeout);
       }
       const tab = await unlessAborted(start(plan, signals), ...signals);
-      if (plan.tabs) warnIfMixed(name, `paxoskv-lite/${name}/presence/`);
+      if (plan.tabs) warnIfMixed(name, `paxoskv-lite/${name}/presence/`).catch(ignore);
       return plan.tabs && !plan.dials ? new TabCluster(tab, memberId) : new Cluster(tab);
     });
   }

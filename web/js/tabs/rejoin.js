@@ -3,10 +3,10 @@
 import { encode } from "../common/encode.js";
 import { ignore } from "../common/errors.js";
 import { ON_LISTED } from "../common/listed.js";
-import { always, forward, handleOf, versionOf } from "../common/rejoin_handle.js";
 import { Iteration } from "../member/calls.js";
+import { always, forward, handleOf, versionOf } from "./rejoin_handle.js";
 
-/** @import { Member, Membership } from "../common/rejoin.js" */
+/** @import { Member, Membership } from "./membership.js" */
 /** @import { Cluster, KeyState } from "../types/cluster.js" */
 /** @typedef {Map<string, { state: KeyState, version: string, dataId: unknown }>} Reported By the key's CBOR. */
 

@@ -221,6 +221,39 @@ export async function aHandleOutlivesClearedData(join) {
   same((await failure(join({ onCleared() {} }))).code, "InvalidArgument");
 }
 
+export async function aPendingWriteEndsWithTheData(join) {
+  let clearings = 0;
+  const cluster = await join({ rejoin: true, onCleared: () => (clearings += 1) });
+  const before = (await cluster.session).id;
+  let resume;
+  const updated = failure(cluster.update("k", () => new Promise((done) => (resume = done))));
+  await until(() => resume);
+  await clear();
+  await until(() => clearings === 1);
+  same((await cluster.session).id === before, false);
+  resume("of the last user");
+  same([(await updated).code, await cluster.get("k")], ["Storage", undefined]);
+}
+
+export async function presenceAndMessagesOutliveBack(join) {
+  const [cluster, received] = [await join({ rejoin: true }), []];
+  const reading = (async () => {
+    for await (const { data } of cluster.messages()) received.push(data);
+  })();
+  await cluster.presence.set("here");
+  const [{ id, memberId }] = await cluster.presence.list();
+  hide();
+  const other = await join();
+  await until(async () => (await other.presence.list()).length === 0);
+  show();
+  await until(async () => (await other.broadcast("welcome")) === 1);
+  const [back] = await other.presence.list();
+  same([back.value, back.memberId, back.id === id], ["here", memberId, false]);
+  await until(() => received.includes("welcome"));
+  await cluster.leave();
+  await reading;
+}
+
 /** Runs one scenario in a cluster of its own, and resolves to the errors that nobody has caught. */
 export async function run(scenario, entry) {
   const load = (file) => import(`${location.origin}/pkg/${file}`);

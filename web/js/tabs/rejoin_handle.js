@@ -1,12 +1,12 @@
-// The handle that `join` returns with `rejoin`. It has the methods of lite, and `tabs/rejoin.js` adds the others.
+// The handle that `join` returns with `rejoin`. It has the methods that lite has too, and `rejoin.js` adds the others.
 
-import { DISPOSE } from "./dispose.js";
-import { ignore } from "./errors.js";
-import { anySignal } from "./signals.js";
+import { DISPOSE } from "../common/dispose.js";
+import { ignore } from "../common/errors.js";
+import { anySignal } from "../common/signals.js";
 
 /** @import { Cluster, Election, State } from "../types/cluster.js" */
 /** @import { Presence } from "../types/presence.js" */
-/** @import { Member, Membership } from "./rejoin.js" */
+/** @import { Member, Membership } from "./membership.js" */
 
 export const always = () => true;
 
@@ -40,7 +40,6 @@ export function handleOf(membership) {
   const first = membership.member;
   const writes = ["put", "set", "swap", "update", "erase", "send", "call", "broadcast"];
   return {
-    // What lite lacks keeps its refusal.
     ...Object.fromEntries(Object.getOwnPropertyNames(first.cluster).map((name) => [name, Object(first.cluster)[name]])),
     ...Object.fromEntries(writes.map((name) => [name, forward(membership, name)])),
     [Symbol.toStringTag]: "Cluster",

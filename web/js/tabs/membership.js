@@ -1,10 +1,10 @@
 // The option `rejoin`: a series of members of one cluster, each of which replaces the one before.
 
-import { DISPOSE } from "./dispose.js";
-import { PaxosError, closed, ignore, messageOf, throwUncaught } from "./errors.js";
-import { sleep } from "./sleep.js";
-import { Changes, firstAborted, unlessAborted } from "./waiting.js";
-import { warn } from "./warn.js";
+import { DISPOSE } from "../common/dispose.js";
+import { PaxosError, closed, ignore, messageOf, throwUncaught } from "../common/errors.js";
+import { sleep } from "../common/sleep.js";
+import { Changes, firstAborted, unlessAborted } from "../common/waiting.js";
+import { warn } from "../common/warn.js";
 
 /** @import { Cluster, Iteration } from "../types/cluster.js" */
 /** @typedef {{ cluster: Cluster, leaving: AbortSignal, dataId: string | undefined }} Member */

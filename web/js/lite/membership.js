@@ -1,0 +1,199 @@
+// The members behind one handle of "paxoskv/lite". With `rejoin`, each is followed by another. Without it, the first is
+// the only one. `tabs/membership.js` does the same for the full builds, whose members cannot share a handle.
+
+import { DISPOSE } from "../common/dispose.js";
+import { PaxosError, ignore, throwUncaught } from "../common/errors.js";
+import { anySignal } from "../common/signals.js";
+import { sleep } from "../common/sleep.js";
+import { onAbort, unlessAborted } from "../common/waiting.js";
+import { warn } from "../common/warn.js";
+import { Tab } from "./lite_tab.js";
+import { revisionsLock } from "./mutable.js";
+import { Store } from "./store.js";
+
+/** @typedef {{ timeout?: number, signal?: AbortSignal }} Limits */
+/** @typedef {{ rejoin?: boolean, onCleared?: () => unknown, throwOnLeave?: boolean }} Options */
+
+/** The first and the longest pause before joining again, in milliseconds. */
+const FIRST_PAUSE = 50;
+const LONGEST_PAUSE = 5_000;
+
+const left = () => new PaxosError("Closed", "this tab has left");
+
+/**
+ * Pending from when the page is left until it is restored. Errors wait for it, or they would be logged as uncaught.
+ * @type {Promise<unknown> | undefined}
+ */
+export let restored;
+
+/**
+ * Runs `work` until it is aborted or times out, or `ended` is aborted. It gets a signal for all three.
+ *
+ * @type {<T>(limits: Limits, ended: AbortSignal, work: (over: AbortSignal) => Promise<T>) => Promise<T>}
+ */
+async function within({ signal, timeout = Infinity }, ended, work) {
+  const [late, done] = [new AbortController(), new AbortController()];
+  const over = anySignal(signal, ended, late.signal);
+  over.throwIfAborted();
+  if (timeout < Infinity) {
+    sleep(timeout, done.signal).then(() => late.abort(new PaxosError("Timeout", "options.timeout has passed")), ignore);
+  }
+  try {
+    return await unlessAborted(work(over), over);
+  } finally {
+    done.abort();
+    await restored;
+  }
+}
+
+export class Membership {
+  /** The latest member's. They are replaced once the next has joined, long after the calls of this one have failed. */
+  tab;
+  store;
+  #options;
+  /** The same as `tab`, or one that is still joining. */
+  #newest;
+  /** @type {Promise<void> | undefined} Pending between two members. */
+  joined;
+  /** @type {Promise<unknown> | undefined} Like `restored`, but also after an event that a script has dispatched. */
+  #shown;
+  #over = new AbortController();
+  /** Aborted with the reason when no member will follow. */
+  over = this.#over.signal;
+  /** Whether iterations end without an error. */
+  #hasQuit = false;
+
+  /**
+   * @param {string} scope
+   * @param {Options} options
+   */
+  constructor(scope, options) {
+    this.#options = options;
+    this.tab = this.#newest = new Tab(scope);
+    this.store = new Store(this.tab);
+    // A browser may keep a page that was left, and its locks with it.
+    if (globalThis.window) addEventListener("pagehide", (event) => this.#hide(event), { signal: this.over });
+  }
+
+  /** @param {Event} event */
+  #hide(event) {
+    this.#shown = new Promise((resolve) => addEventListener("pageshow", resolve, { once: true }));
+    if (event.isTrusted) restored = this.#shown;
+    this.#newest.leave(left());
+  }
+
+  /** @param {Limits} limits */
+  async join(limits, store = this.store) {
+    const tab = this.#newest;
+    try {
+      await within(limits, tab.over, () => store.open().then(() => tab.live(revisionsLock(tab.scope))));
+    } catch (error) {
+      tab.leave(error);
+      if (tab === this.tab) this.leave();
+      throw error;
+    }
+    this.tab = tab;
+    this.store = store;
+    onAbort([tab.over], (/** @type {PaxosError} */ reason) => {
+      if (this.#options.rejoin) this.joined = this.#joinAgain(reason).catch(ignore);
+      else this.#over.abort(reason);
+    });
+  }
+
+  /** @param {PaxosError & { dataCleared?: boolean }} reason Why the last member has left. */
+  async #joinAgain({ dataCleared }) {
+    const { identity } = this.store;
+    const reportClearing = () => void Promise.resolve().then(this.#options.onCleared).catch(throwUncaught);
+    if (dataCleared) reportClearing();
+    for (let pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
+      await sleep(pause, this.over);
+      await unlessAborted(this.#shown, this.over);
+      this.#newest = new Tab(this.tab.scope);
+      try {
+        await this.join({ signal: this.over }, new Store(this.#newest));
+        if (!dataCleared && identity !== this.store.identity) reportClearing();
+        return;
+      } catch (error) {
+        // Storage fails while the browser is clearing it, and the page may have been left again.
+        if (pause === LONGEST_PAUSE) warn(`cannot join again, and will keep trying: ${error}`);
+      }
+    }
+  }
+
+  leave() {
+    this.#hasQuit = !this.#options.throwOnLeave;
+    this.#over.abort(left());
+    this.#newest.leave(this.over.reason);
+  }
+
+  /**
+   * Runs `work` at the current member, or else at the next one.
+   *
+   * @template T
+   * @param {Limits} limits
+   * @param {(over: AbortSignal) => Promise<T>} work Its signal is also aborted when that member leaves.
+   * @param {boolean} [mayRepeat] Whether it then starts again.
+   */
+  call(limits, work, mayRepeat) {
+    return within(limits, this.over, async (signal) => {
+      for (;;) {
+        if (this.joined) await this.joined;
+        const { over } = this.tab;
+        try {
+          return await within({ signal }, over, work);
+        } catch (error) {
+          if (!mayRepeat || signal.aborted || !over.aborted) throw error;
+        }
+      }
+    });
+  }
+
+  /** @type {<T>(signal: AbortSignal, generate: (over: AbortSignal) => AsyncGenerator<T>) => AsyncGenerator<T>} */
+  async *#atEachMember(signal, generate) {
+    for (;;) {
+      await unlessAborted(this.joined, signal).catch(ignore);
+      const { over } = this.tab;
+      try {
+        yield* generate(anySignal(signal, over));
+      } catch (error) {
+        if (!over.aborted) throw error;
+      }
+      if (signal.aborted || !over.aborted) return;
+    }
+  }
+
+  /**
+   * What a generator yields at each member until the signal is aborted. `return` ends it while `next` waits, too. So
+   * does the application's `leave()`, but an iteration that starts after that fails.
+   *
+   * @template T
+   * @param {AbortSignal | undefined} signal
+   * @param {(over: AbortSignal) => AsyncGenerator<T>} generate
+   */
+  iterate(signal, generate) {
+    const done = new AbortController();
+    const over = anySignal(signal, this.over, done.signal);
+    const items = this.#atEachMember(over, generate);
+    const isLate = this.#hasQuit;
+    const stop = async () => (done.abort(), items.return(undefined));
+    return {
+      next: async () => {
+        try {
+          const item = await items.next();
+          if (item.done && !done.signal.aborted) over.throwIfAborted();
+          return item;
+        } catch (error) {
+          if (isLate || !this.#hasQuit) throw error;
+          return stop();
+        } finally {
+          await restored;
+        }
+      },
+      return: stop,
+      [DISPOSE]: stop,
+      [Symbol.asyncIterator]() {
+        return this;
+      },
+    };
+  }
+}
