@@ -1,12 +1,15 @@
 import { join } from "paxoskv/lite";
 
-const cluster = await join("app");
+const cluster = await join("app", { rejoin: true });
 if (import.meta.hot) {
   import.meta.hot.accept();
   import.meta.hot.dispose(() => cluster.leave());
 }
 
-cluster.election("chair").campaign(null).then(
-  () => (document.querySelector("output").textContent = "this tab leads"),
-  (error) => error.code === "Closed" || reportError(error),
-);
+const output = document.querySelector("output");
+cluster.election("chair").serve(() => "here", {
+  onLead({ signal }) {
+    output.textContent = "this tab leads";
+    signal.onabort = () => (output.textContent = "");
+  },
+});
