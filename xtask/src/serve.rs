@@ -18,6 +18,9 @@ use tower_http::services::fs::ServeFileSystemResponseBody;
 /// The packages, which no test changes. Caching them saves each further tab a request for every module.
 const PACKAGES: [&str; 5] = ["/pkg/", "/bundled/", "/before/", "/later/", "/rust/"];
 
+/// The response to this path clears the site's data, as the logout of an application may.
+const LOGOUT: &str = "/logout";
+
 /// Serves a folder's files, and where it has no index at `/`, sends visitors to `/www/`. Never returns.
 ///
 /// # Errors
@@ -56,11 +59,15 @@ async fn answer(
     to_page: bool,
 ) -> Result<Response<ServeFileSystemResponseBody>, Infallible> {
     let moved = to_page && request.uri().path() == "/";
+    let is_logout = request.uri().path() == LOGOUT;
     let is_package = PACKAGES.iter().any(|prefix| request.uri().path().starts_with(prefix));
     let mut response = hyper::service::Service::call(&files, request).await?;
     let caching = if is_package && response.status().is_success() { "max-age=3600" } else { "no-cache" };
     let headers = response.headers_mut();
     headers.insert(CACHE_CONTROL, HeaderValue::from_static(caching));
+    if is_logout {
+        headers.insert("clear-site-data", HeaderValue::from_static("\"storage\""));
+    }
     if moved {
         headers.insert(LOCATION, HeaderValue::from_static("/www/"));
         *response.status_mut() = StatusCode::TEMPORARY_REDIRECT;

@@ -90,6 +90,8 @@ impl Site {
         // The answer of an application's server.
         std::fs::write(folder.path().join("token"), r#"{ "token": "of the server", "lifetime": 3600 }"#)
             .unwrap();
+        // The server adds `Clear-Site-Data`.
+        std::fs::write(folder.path().join("logout"), "").unwrap();
         // Bundlers leave the WebAssembly to whoever serves the bundle.
         let react = folder.path().join("react");
         std::fs::create_dir(&react).unwrap();

@@ -6,7 +6,7 @@ use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_harness::processes::until;
 
 use super::ENTRIES;
-use crate::manual::recipes::{evict, load, sockets};
+use crate::manual::recipes::{load, sockets};
 
 in_both_browsers!(one_tab_has_the_socket_and_the_token: long_in_firefox);
 
@@ -48,7 +48,7 @@ fn one_tab_has_the_socket_and_the_token(kind: Kind) {
         first.reload();
         start(&first);
         let _open = works("reload", &[&first, &second]);
-        evict(kind, &first, &site);
+        first.run("await fetch('/logout')");
         let _open = works("logout", &[&first, &second]);
         assert_eq!(second.run("return document.body.textContent.includes('reload')"), false);
 
