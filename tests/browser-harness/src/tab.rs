@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use serde_json::{Value as Json, json};
 use thirtyfour::error::WebDriverError;
-use thirtyfour::error::WebDriverErrorInner::ElementNotInteractable;
+use thirtyfour::error::WebDriverErrorInner::{ElementNotInteractable, NoSuchAlert};
 use thirtyfour::prelude::By;
 use thirtyfour::{TypingData, WindowHandle};
 
@@ -209,7 +209,16 @@ impl Tab {
     #[track_caller]
     pub fn close_dialog(&self) {
         self.browser.switch(&self.window);
-        self.browser.drive(async |session| session.accept_alert().await);
+        let end = Instant::now() + PATIENCE;
+        self.browser.drive(async |session| {
+            loop {
+                match session.accept_alert().await {
+                    // Firefox takes a while to show a dialog for which the page already waits.
+                    Err(error) if matches!(error.as_inner(), NoSuchAlert(_)) && Instant::now() < end => {}
+                    result => return result,
+                }
+            }
+        });
     }
 
     /// Runs the body of an asynchronous function, which has `given`, and waits for its end.
