@@ -102,10 +102,10 @@ fn links_to_a_hung_node_close_within_seven_peer_timeouts() {
 
 #[test]
 fn a_deadline_ends_on_time() {
-    for mut world in resting() {
-        let lease = Lease::Deadline { unix_ms: (world.now + 20 * SECOND) / MS, nonce: [1; 16] };
+    for (mut world, seconds) in resting().zip(20..) {
+        let lease = Lease::Deadline { unix_ms: (world.now + seconds * SECOND) / MS, nonce: [1; 16] };
         assert!(world.run(1, put(&key("brief"), "value", vec![lease]), 1));
-        world.pass(19 * SECOND + 500 * MS);
+        world.pass(seconds * SECOND - 500 * MS);
         let writes = world.writes;
         assert!(world.until(800 * MS, |world| world.writes > writes));
     }
