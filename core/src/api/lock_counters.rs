@@ -15,7 +15,7 @@ use crate::driver::{AfterEpoch, Command, Deadline};
 use crate::rules::Rules;
 use crate::sorted::Set;
 use crate::types::{Bucket, Class, Epoch, Error, Generation, Key, KeyId, LOCKS, SeatState};
-use crate::wire::Op;
+use crate::wire::{Op, Outcome};
 
 /// The time before each pass is the retention time, within these limits.
 const MIN_PAUSE: Duration = Duration::from_secs(1);
@@ -42,16 +42,18 @@ async fn run(shared: Weak<Shared>, epoch: Epoch) {
         let is_seated = status.seats.iter().any(|seat| seat.state == SeatState::Own);
         let is_lowest =
             status.seats.iter().find(|seat| seat.is_up()).is_some_and(|seat| seat.state == SeatState::Own);
-        if !is_seated || status.quorum && pass(&call, is_lowest).await == Ok(0) || status.epoch != epoch {
+        if !is_seated {
+            return;
+        }
+        let is_done = status.quorum && pass(&call, is_lowest).await == Ok(0);
+        if is_done || status.epoch != epoch {
             return;
         }
     }
 }
 
 /// Unlike a call, the result does not keep the node running.
-fn start_pause(
-    shared: &Shared,
-) -> impl Future<Output = Result<crate::wire::Outcome, oneshot::Canceled>> + use<> {
+fn start_pause(shared: &Shared) -> impl Future<Output = Result<Outcome, oneshot::Canceled>> + use<> {
     let pause = shared.settings.keep_names_for.clamp(MIN_PAUSE, MAX_PAUSE);
     let (due, (reply, over)) = (Deadline::after(shared.published.now(), pause), oneshot::channel());
     shared.send(Command::Wait { call: shared.next_call(), due, reply }).ok();

@@ -5,19 +5,20 @@
 //!
 //! Parties of the previous release have their slots beside the permanent opening. They count too.
 
-use std::future::IntoFuture;
-use std::pin::pin;
+use std::future::{IntoFuture, pending};
+use std::pin::{Pin, pin};
 use std::time::Duration;
 
 use futures::TryStreamExt;
-use futures::future::{Either, select};
+use futures::future::{Either, select, select_all};
 use sha2::{Digest, Sha256};
 
 use crate::api::call::{BoxFuture, Call, Caller, timeout_method};
 use crate::api::{Cluster, Listed, Put, Session};
 use crate::codec::{Hex, Reader};
 use crate::sorted::Set;
-use crate::types::{BARRIER_OPEN, BARRIERS, Effect, Error, Generation, Key, SessionId, Value};
+use crate::types::{BARRIER_OPEN, BARRIERS, Effect, Error, Generation, SessionId, Value};
+use crate::wire::Version;
 
 /// The maximum number of parties.
 const PARTIES: u32 = 4_096;
@@ -127,6 +128,8 @@ impl IntoFuture for BarrierWait {
     }
 }
 
+type Step<'a> = Pin<Box<dyn Future<Output = Result<(), Error>> + Send + 'a>>;
+
 /// One waiting party.
 struct Party {
     call: Call,
@@ -158,11 +161,31 @@ impl Party {
     /// Returns the slot's fencing token once the barrier opens.
     async fn wait_with(&self, session: &Session) -> Result<Generation, Error> {
         let token = self.take_slot(session).await?;
-        let expiring = self.call.cluster.get(&opening(&self.prefix)).library(NAMES).due(self.call.due).wait();
-        match select(expiring.into_future(), pin!(self.open_when_complete())).await {
-            Either::Left((opened, _)) => opened.map(|_| token),
-            Either::Right((opened, _)) => opened.map(|()| token),
+        let steps: [Step<'_>; 5] = [
+            Box::pin(self.open_when_complete()),
+            Box::pin(self.until_set(BARRIERS, opening(&self.old_prefix))),
+            Box::pin(self.until_set(NAMES, opening(&self.prefix))),
+            Box::pin(self.poll_opening()),
+            Box::pin(async { Err(self.call.timed_out().await) }),
+        ];
+        select_all(steps).await.0.map(|()| token)
+    }
+
+    /// A watch can wait for seconds at a seat that is cut off, and so miss an opening that expires.
+    async fn poll_opening(&self) -> Result<(), Error> {
+        let (cluster, Some(expiry)) = (&self.call.cluster, self.expiry) else { return pending().await };
+        loop {
+            cluster.sleep_until(cluster.now().saturating_add(expiry / 3)).await?;
+            if cluster.get(&opening(&self.prefix)).library(NAMES).await?.is_some() {
+                return Ok(());
+            }
         }
+    }
+
+    async fn until_set(&self, bucket: &'static str, key: String) -> Result<(), Error> {
+        let mut states = self.call.cluster.watch(&key).library(bucket);
+        while states.try_next().await?.ok_or(Error::Closed)?.found.is_none() {}
+        Ok(())
     }
 
     async fn take_slot(&self, session: &Session) -> Result<Generation, Error> {
@@ -185,17 +208,20 @@ impl Party {
         owner.incarnation == own.id().incarnation && self.call.cluster.has_dropped(owner.n)
     }
 
-    /// Returns when this party has opened the barrier, or it is open for good.
+    /// Returns when this party has opened the barrier.
     ///
     /// The last party to take a slot sees all the others. But one of the previous release sees only its own kind, so
     /// this counts again whenever such a party arrives.
     async fn open_when_complete(&self) -> Result<(), Error> {
+        if self.open_if_complete().await? {
+            return Ok(());
+        }
+        // A watch of a prefix is costly, and the first such party takes slot 0.
+        let mut first = self.call.cluster.watch(&format!("{}0", self.old_prefix)).library(BARRIERS);
+        while first.try_next().await?.ok_or(Error::Closed)?.version() == Version::default() {}
         let mut arrivals = self.call.cluster.watch_prefix(&self.old_prefix).library(BARRIERS);
-        let permanent = Key::new(&opening(&self.old_prefix))?;
         while !self.open_if_complete().await? {
-            if arrivals.try_next().await?.ok_or(Error::Closed)?.0 == permanent {
-                break;
-            }
+            arrivals.try_next().await?.ok_or(Error::Closed)?;
         }
         Ok(())
     }

@@ -1,20 +1,19 @@
 //! Shared locks as the previous release has them, for clusters whose upgrade is not finished.
 //!
-//! The first shared request puts a permanent *marker* in the lock's key. From then on the lock has a *gate*, the key
-//! `[name]`, and *places*, the keys `[name, 0]`, `[name, 1]` and so on. An exclusive holder takes the gate, waits for
-//! all places to become vacant, and keeps the gate. A shared holder keeps the gate only while it takes the first vacant
-//! place, with the same session. The token derives from the gate's generation and exceeds all tokens of the lock's key.
+//! The first shared request [marks](super::marked) the lock. An exclusive holder then takes the gate, waits for all
+//! places to become vacant, and keeps the gate. A shared holder keeps the gate only while it takes the first vacant
+//! place, with the same session. The token derives from the gate's generation.
 //!
-//! After the upgrade a marker stays, because running clients cache it. The counter of the lock's line then goes in the
-//! gate, for good. That is all that a later release needs of this module, besides reading gates and places.
+//! A release that requires a finished upgrade can delete this module, and put a counter in each vacant gate.
 
 use std::pin::pin;
 
 use futures::future::{Either, select};
 
 use super::holding::{Holding, Try, put_unless_lost};
-use super::line::entry::{Capacity, Stage, Wish, read_slots};
+use super::line::entry::{MaxHolders, read_slots};
 use super::loss_notice::LossNotice;
+use super::marked::{gate, name_of_gate, place};
 use super::request::Request;
 use super::stealing::{Thief, end_session, loss_notice};
 use super::taking::{Otherwise, steal, take};
@@ -37,35 +36,26 @@ pub(super) async fn put_marker(request: &Request<'_>) -> Result<Try, Error> {
     Ok(Try::Taken(put.await?.found().clone(), None))
 }
 
-/// A request for a lock that has a marker.
-pub(super) struct Gate<'a> {
+/// Acquires a lock that has a marker, unless its gate has a counter.
+pub(super) async fn acquire(request: &Request<'_>, first_token: u64) -> Result<Try, Error> {
+    let Request { call, tenure, name, ref holder, max_holders, otherwise } = *request;
+    let gate = Gate { call, tenure, name, holder, first_token };
+    match max_holders {
+        MaxHolders::Unlimited => gate.with_others(otherwise).await,
+        MaxHolders::AtMost { .. } => gate.alone(otherwise).await,
+    }
+}
+
+struct Gate<'a> {
     call: &'a Call,
     tenure: &'a Tenure,
     name: &'a str,
-    request: &'a Request<'a>,
-    /// Higher than every token that was issued before the marker.
+    /// The holder's description of itself.
+    holder: &'a Value,
     first_token: u64,
 }
 
-impl<'a> Gate<'a> {
-    pub(super) fn behind(request: &'a Request<'a>, marker: &Found) -> Self {
-        let Request { call, tenure, name, .. } = *request;
-        tenure.move_to_gate();
-        Self { call, tenure, name, request, first_token: marker.generation().0.saturating_add(1) }
-    }
-
-    pub(super) fn first_token(&self) -> u64 {
-        self.first_token
-    }
-
-    /// Acquires the lock, unless the gate has a counter.
-    pub(super) async fn pass(&self) -> Result<Try, Error> {
-        match self.request.capacity {
-            Capacity::Unlimited => self.with_others(self.request.otherwise).await,
-            Capacity::AtMost { .. } => self.alone(self.request.otherwise).await,
-        }
-    }
-
+impl Gate<'_> {
     async fn alone(&self, otherwise: Otherwise) -> Result<Try, Error> {
         let thief = match otherwise {
             Otherwise::Steal => Some(Thief::at_gate(self.call, self.tenure, self.name).await?),
@@ -176,7 +166,7 @@ impl<'a> Gate<'a> {
     /// Takes the first vacant place. The caller holds the gate, so only a seat's outdated listing makes a put lose.
     async fn take_place(&self, session: &Session, grant: Grant, token: Generation) -> Result<bool, Error> {
         let taken = places(self.call, self.name, Consistency::Local).await?;
-        let (holder, mut taken) = (with_number(token.0, &self.request.holder)?, taken.iter().peekable());
+        let (holder, mut taken) = (with_number(token.0, self.holder)?, taken.iter().peekable());
         for vacant in (0..).filter(|number| taken.next_if(|place| place.number == *number).is_none()) {
             let put = self.call.cluster.put(place(self.name, vacant)?, holder.clone()).library(LOCKS);
             match put_unless_lost(session, grant, put.bound_to(session).due(self.call.due)).await? {
@@ -205,12 +195,12 @@ impl<'a> Gate<'a> {
         Ok(true)
     }
 
-    pub(super) fn key(&self) -> Result<Key, Error> {
+    fn key(&self) -> Result<Key, Error> {
         Key::new(&(self.name,))
     }
 
     fn put_gate(&self) -> Result<Put, Error> {
-        let holder = with_number(self.first_token, &self.request.holder)?;
+        let holder = with_number(self.first_token, self.holder)?;
         Ok(self.call.cluster.put(self.key()?, holder).library(LOCKS))
     }
 }
@@ -257,31 +247,6 @@ pub(super) async fn is_waiting_at(call: &Call, id: &KeyId) -> Result<bool, Error
     Ok(at_gate.is_none_or(|found| found.entry().is_erasable()) || !sharers(call, name).await?.is_empty())
 }
 
-pub(super) fn gate(name: &str) -> Result<KeyId, Error> {
-    Ok(KeyId::new(Bucket::system(LOCKS), Key::new(&(name,))?))
-}
-
-pub(super) fn name_of_gate(key: &[u8]) -> Option<&str> {
-    let mut key = Reader::new(key);
-    key.array_of(1).and_then(|()| key.text()).ok()
-}
-
-/// An exclusive request at a gate, with its description as value and its fencing token as generation.
-pub(super) fn writer_at_gate(found: &Found) -> Option<Found> {
-    let (first_token, holder) = split_number(found).filter(|_| !found.entry().is_erasable())?;
-    Some(found.with_answer(holder).with_token(Generation(first_token.saturating_add(found.generation().0))))
-}
-
-pub(super) fn place(name: &str, number: u64) -> Result<Key, Error> {
-    Key::new(&(name, number))
-}
-
-pub(super) fn wish_in_place(found: &Found) -> Option<Wish> {
-    let (token, holder) = split_number(found)?;
-    let (stage, since) = (Stage::Numbered { ticket: Generation(token) }, found.entry().request.unix_ms());
-    Some(Wish { capacity: Capacity::Unlimited, stage, since, holder })
-}
-
 /// A place, and its holder's entry.
 struct Place {
     number: u64,
@@ -312,10 +277,4 @@ fn with_number(number: u64, holder: &Value) -> Result<Value, Error> {
     both.uint(number);
     both.raw(holder.cbor());
     Value::from_cbor(both.finish())
-}
-
-fn split_number(found: &Found) -> Option<(u64, Value)> {
-    let mut both = Reader::new(found.cbor());
-    let number = both.array_of(2).and_then(|()| both.uint()).ok()?;
-    Some((number, Value::from_cbor(found.cbor().get(both.position()..)?).ok()?))
 }

@@ -5,7 +5,7 @@ use std::pin::pin;
 
 use super::holders::{list_holders, list_sharers};
 use super::holding::{Holding, holding};
-use super::line::entry::Capacity;
+use super::line::entry::MaxHolders;
 use super::release::release;
 use super::request::Request;
 use super::taking::{Otherwise, request};
@@ -201,27 +201,27 @@ impl Lock {
     /// Boxed to avoid duplicating the code in every caller.
     pub(super) fn run(mut self, otherwise: Otherwise) -> BoxFuture<Option<Holding>> {
         Box::pin(async move {
-            let (capacity, holder) = (self.capacity(otherwise)?, self.holder.clone()?);
+            let (max_holders, holder) = (self.max_holders(otherwise)?, self.holder.clone()?);
             let (call, claim) =
                 (self.caller.clone().begin(), KeyId::new(Bucket::system(LOCKS), Key::new(&self.name)?));
             self.tenure.line_up(&call, &claim);
             let (call, tenure) = (&call, &self.tenure);
-            let own = Request { call, tenure, name: &self.name, holder, capacity, otherwise };
+            let own = Request { call, tenure, name: &self.name, holder, max_holders, otherwise };
             request(call, tenure, claim, otherwise, pin!(own.acquire())).await
         })
     }
 
-    fn capacity(&self, otherwise: Otherwise) -> Result<Capacity, Error> {
+    fn max_holders(&self, otherwise: Otherwise) -> Result<MaxHolders, Error> {
         let why = match (self.shared, self.limit) {
-            (false, None | Some(1)) => return Ok(Capacity::EXCLUSIVE),
+            (false, None | Some(1)) => return Ok(MaxHolders::EXCLUSIVE),
             (true, Some(_)) => "a lock cannot be both shared and limited: choose one",
             (false, Some(0)) => "a lock's limit must be at least 1",
             (true, None) if otherwise == Otherwise::Steal => "cannot steal a lock in shared mode",
-            (true, None) => return Ok(Capacity::Unlimited),
+            (true, None) => return Ok(MaxHolders::Unlimited),
             (false, Some(_)) if otherwise == Otherwise::Steal => {
                 "cannot steal a lock with a limit: omit the limit"
             }
-            (false, Some(holders)) => return Ok(Capacity::AtMost { holders }),
+            (false, Some(holders)) => return Ok(MaxHolders::AtMost { holders }),
         };
         Err(Error::invalid(why))
     }

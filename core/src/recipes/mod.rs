@@ -34,6 +34,7 @@ mod intent;
 mod line;
 mod lock;
 mod loss_notice;
+mod marked;
 mod name;
 mod release;
 mod request;

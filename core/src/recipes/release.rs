@@ -17,17 +17,14 @@ pub(super) async fn release(
     token: Option<Generation>,
 ) -> Result<bool, Error> {
     let id = KeyId::new(Bucket::system(bucket), Key::new(name)?);
-    let before = Holders::read(call, &id, name).await?;
+    let before = Holders::read(call, &id, name, session).await?;
     let mut held = before.entries.clone();
     // The session can end with the hold that opened it only once the others are gone.
-    if let Some(opener) = held
-        .iter()
-        .position(|held| held.owner() == Some(session) && held.claim_latch() == session.opener_latch())
-    {
+    if let Some(opener) = held.iter().position(|held| held.claim_latch() == session.opener_latch()) {
         held.rotate_left(opener + 1);
     }
     let mut released = false;
-    for held in held.iter().filter(|held| held.owner() == Some(session)) {
+    for held in &held {
         if token.is_none_or(|token| token == held.generation() && !held.entry().is_erasable()) {
             end(call, held, session).await?;
             released = true;
@@ -37,7 +34,7 @@ pub(super) async fn release(
         return Ok(released);
     }
     // If the claim has changed hands meanwhile, a request may have been granted just before it was withdrawn.
-    Ok(withdraw(call, session, &id).await? && Holders::read(call, &id, name).await? != before)
+    Ok(withdraw(call, session, &id).await? && Holders::read(call, &id, name, session).await? != before)
 }
 
 async fn end(call: &Call, held: &Found, session: SessionId) -> Result<(), Error> {

@@ -11,7 +11,7 @@ super::group::group! { $ lines:
     lines_need_a_quorum: LinesNeedAQuorum,
     /// A request respects the limits of those ahead of it, and not only its own.
     lowest_limit_applies: LowestLimitApplies,
-    /// A request that has let others erase its entry is granted only once it has revoked that.
+    /// A request that has waited is granted only if its entry has lasted, and others may no longer erase it.
     waiters_confirm_their_entry: WaitersConfirmTheirEntry,
     /// A counter is erased only if the floor is above its last ticket, or the next tokens would repeat.
     counters_end_below_floor: CountersEndBelowFloor,

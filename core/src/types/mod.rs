@@ -63,6 +63,6 @@ pub use store_status::Gathered;
 pub(crate) use store_status::StoreStatus;
 pub use ttl::SessionInfo;
 pub(crate) use ttl::{INTENT_BUCKET, INTENT_PREFIX, TTLS};
-pub(crate) use upgrade::{Founding, Release, Releases, StoreRelease, UPGRADES};
+pub(crate) use upgrade::{Founding, Release, ReleaseReport, StoreRelease, UPGRADES};
 pub use upgrade::{SeatRelease, Upgrade};
 pub use value::{Entry, Stamp, Value};

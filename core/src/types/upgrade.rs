@@ -92,13 +92,13 @@ impl fmt::Display for Release {
 }
 
 /// What a node knows about the releases of its own store and its peers.
-pub(crate) struct Releases {
+pub(crate) struct ReleaseReport {
     pub(crate) stores: Vec<StoreRelease>,
     /// Some of the observers that speak only an earlier protocol version.
     pub(crate) old_clients: Vec<NodeId>,
 }
 
-wire_struct!(Releases { stores, old_clients });
+wire_struct!(ReleaseReport { stores, old_clients });
 
 pub(crate) struct StoreRelease {
     pub(crate) seat: Seat,

@@ -3,12 +3,12 @@
 use std::future::IntoFuture;
 use std::time::Duration;
 
-use crate::api::Cluster;
 use crate::api::call::{BoxFuture, Call, Caller, timeout_method};
+use crate::api::{Cluster, State};
 use crate::codec::decode;
 use crate::sorted::Gather;
 use crate::types::{
-    Effect, Entry, Error, KeyId, Release, Releases, SeatRelease, SeatState, SeatStatus, Status, Upgrade,
+    Entry, Error, KeyId, Release, ReleaseReport, SeatRelease, SeatState, SeatStatus, Status, Upgrade,
 };
 use crate::wire::{Op, Outcome, PROTOCOL, Report};
 
@@ -37,7 +37,8 @@ impl Cluster {
     /// Upgrade the [old clients](Upgrade::old_clients) too. They are refused a lock that newer ones share or count.
     ///
     /// # Errors
-    /// [`Error::Unsupported`] if a seat or spare runs an earlier release, or a seat is down.
+    /// [`Error::Unsupported`] if a seat or spare runs an earlier release, or a seat is down. After a timeout, repeat
+    /// the call: some seats may already be unable to go back.
     pub fn finish_upgrade(&self) -> UpgradeCall {
         UpgradeCall { caller: self.caller(), finishes: true }
     }
@@ -84,13 +85,17 @@ fn check_upgraded(SeatRelease { seat, state, version, is_upgraded }: &SeatReleas
 }
 
 impl Call {
-    /// Whether all seats are bound to speak `protocol`. A node remembers a positive answer.
+    /// Whether all seats are bound to speak `protocol` or a later version. A node remembers a positive answer.
     pub(crate) async fn has_finished_upgrade(&self, protocol: u32) -> Result<bool, Error> {
-        match self.state(Op::Get { id: KeyId::of_upgrade(protocol) }).await {
-            // A seat of protocol 10 refuses to read that bucket.
-            Err(Error::InvalidArgument { .. }) => Ok(false),
-            state => Ok(state.map_err(|error| error.with_effect(Effect::None))?.found.is_some()),
+        for version in (protocol..=PROTOCOL).rev() {
+            match self.state(Op::Get { id: KeyId::of_upgrade(version) }).await {
+                Ok(State { found: Some(_), .. }) => return Ok(true),
+                // A seat of protocol 10 refuses to read that bucket.
+                Ok(_) | Err(Error::InvalidArgument { .. }) => {}
+                Err(error) => return Err(error),
+            }
         }
+        Ok(false)
     }
 
     async fn releases(&self) -> Result<(Status, Upgrade), Error> {
@@ -101,7 +106,7 @@ impl Call {
                 Outcome::Value { entry, .. } => decode(entry.value.cbor()).ok(),
                 _ => None,
             };
-            let report = report.unwrap_or(Releases { stores: Vec::new(), old_clients: Vec::new() });
+            let report = report.unwrap_or(ReleaseReport { stores: Vec::new(), old_clients: Vec::new() });
             let seats = status.seats.iter().map(|seat| release_of(seat, &report)).gather();
             let is_known =
                 |(seat, release): (&SeatStatus, &SeatRelease)| !seat.is_up() || release.version.is_some();
@@ -113,7 +118,7 @@ impl Call {
     }
 }
 
-fn release_of(&SeatStatus { seat, state, store, .. }: &SeatStatus, report: &Releases) -> SeatRelease {
+fn release_of(&SeatStatus { seat, state, store, .. }: &SeatStatus, report: &ReleaseReport) -> SeatRelease {
     // Before the bootstrap, the status names no stores.
     let known =
         report.stores.iter().find(|known| store.map_or(known.seat == seat, |store| known.store == store));

@@ -7,7 +7,7 @@ use futures::{Stream, StreamExt, stream};
 
 use crate::api::call::{Call, Caller, Target, bucket_method, library_method};
 use crate::api::found::{Found, State};
-use crate::types::{Error, Generation, KeyId, KeyVersion};
+use crate::types::{Error, Generation, KeyId, KeyVersion, Lease};
 use crate::wire::{Op, Version};
 
 /// The stream of a call. Boxed to avoid duplicating its code in every caller.
@@ -79,6 +79,12 @@ impl Call {
     pub(crate) async fn state_after(&self, id: KeyId, known: &Found) -> Result<State, Error> {
         let known = Some((Version { generation: known.generation(), valued: true }, known.revision()));
         At { call: self.clone(), id, from: Generation(0), known }.next().await
+    }
+
+    /// Like `ended`, but the node's calls without a deadline share one request.
+    pub(crate) async fn ended_shared(&self, lease: &Lease) -> Result<(), Error> {
+        let known = Some((Version::default(), None));
+        At { call: self.clone(), id: lease.end(), from: Generation(0), known }.next().await.map(drop)
     }
 }
 

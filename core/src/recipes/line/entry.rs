@@ -3,21 +3,21 @@
 use crate::api::call::Call;
 use crate::api::{Consistency, Found, Listed};
 use crate::codec::{decode, wire_enum, wire_struct};
-use crate::recipes::gate;
+use crate::recipes::marked;
 use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::types::{Bucket, Class, Error, Generation, Key, KeyId, LOCKS, RequestId, SessionId, Value};
 
 /// How many may hold a lock together with a request, including that one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::recipes) enum Capacity {
+pub(in crate::recipes) enum MaxHolders {
     AtMost { holders: u32 },
     Unlimited,
 }
 
-wire_enum!(Capacity, "a lock's capacity" { 0 => AtMost { holders }, 1 => Unlimited {} });
+wire_enum!(MaxHolders, "a lock's limit" { 0 => AtMost { holders }, 1 => Unlimited {} });
 
-impl Capacity {
+impl MaxHolders {
     pub(in crate::recipes) const EXCLUSIVE: Self = Self::AtMost { holders: 1 };
 
     /// Whether one more fits beside this many.
@@ -25,7 +25,7 @@ impl Capacity {
         !matches!(self, Self::AtMost { holders } if others >= holders as usize)
     }
 
-    /// The capacity that applies to a request with this one, if it is behind a request with `ahead`.
+    /// The limit that applies to a request with this one, if it is behind a request with `ahead`.
     pub(super) fn behind(self, ahead: Self) -> Self {
         let applies = ahead == Self::EXCLUSIVE || Rules::of_thread().lowest_limit_applies();
         if applies { self.min(ahead) } else { self }
@@ -55,8 +55,8 @@ wire_enum!(Stage, "a request's stage" { 0 => Arrived {}, 1 => Numbered { ticket 
 
 /// The value of an entry in a line.
 #[derive(Clone, PartialEq, Eq)]
-pub(in crate::recipes) struct Wish {
-    pub(in crate::recipes) capacity: Capacity,
+pub(in crate::recipes) struct LineValue {
+    pub(in crate::recipes) max_holders: MaxHolders,
     pub(in crate::recipes) stage: Stage,
     /// When the request arrived, in milliseconds since the Unix epoch.
     pub(in crate::recipes) since: u64,
@@ -64,22 +64,25 @@ pub(in crate::recipes) struct Wish {
     pub(in crate::recipes) holder: Value,
 }
 
-wire_struct!(Wish { capacity, stage, since, holder });
+wire_struct!(LineValue { max_holders, stage, since, holder });
 
 /// A request in a line.
 #[derive(Clone, PartialEq, Eq)]
 pub(in crate::recipes) struct Queued {
     pub(in crate::recipes) key: Key,
     pub(in crate::recipes) found: Found,
-    pub(in crate::recipes) wish: Wish,
+    pub(in crate::recipes) value: LineValue,
 }
 
 impl Queued {
     /// Reads an entry of a line. The holder of a gate's place counts as a shared request in that line.
     pub(in crate::recipes) fn read(Listed { key, found }: Listed) -> Option<Self> {
-        let wish =
-            if key.line_name().is_some() { decode(found.cbor()).ok()? } else { gate::wish_in_place(&found)? };
-        Some(Self { key, found, wish })
+        let value = if key.line_name().is_some() {
+            decode(found.cbor()).ok()?
+        } else {
+            marked::value_in_place(&found)?
+        };
+        Some(Self { key, found, value })
     }
 
     pub(super) fn key_id(&self) -> KeyId {
@@ -87,40 +90,52 @@ impl Queued {
     }
 
     /// Stays the same while the entry lasts.
-    pub(super) fn id(&self) -> RequestId {
+    pub(in crate::recipes) fn id(&self) -> RequestId {
         self.found.entry().request
     }
 
     pub(in crate::recipes) fn ticket(&self) -> Option<Generation> {
-        match self.wish.stage {
+        match self.value.stage {
             Stage::Arrived => None,
             Stage::Numbered { ticket } | Stage::Waiting { ticket, .. } => Some(ticket),
         }
     }
 
+    pub(in crate::recipes) fn has_ttl(&self) -> bool {
+        self.found.owner().is_some_and(SessionId::has_ttl)
+    }
+
     pub(in crate::recipes) fn may_be_granted(&self) -> bool {
-        matches!(self.wish.stage, Stage::Numbered { .. })
+        matches!(self.value.stage, Stage::Numbered { .. })
     }
 
     /// The entry as that of any other claim: its value is the description, and its generation the fencing token.
     pub(in crate::recipes) fn as_holder(&self) -> Found {
-        let holder = self.found.as_claim(self.wish.holder.clone(), self.wish.since);
+        let holder = self.found.as_claim(self.value.holder.clone(), self.value.since);
         holder.with_token(self.ticket().unwrap_or_default())
     }
 }
 
-/// Lists the line of a lock in order. With `only_limited` it leaves out the shared requests.
-pub(in crate::recipes) async fn list(
+/// Lists the whole line of a lock in order.
+pub(in crate::recipes) async fn list(call: &Call, name: &str) -> Result<Vec<Queued>, Error> {
+    list_some(call, name, false, consistency()).await
+}
+
+/// With `only_limited` this leaves out the shared requests.
+pub(super) async fn list_some(
     call: &Call,
     name: &str,
     only_limited: bool,
+    consistency: Consistency,
 ) -> Result<Vec<Queued>, Error> {
     // The places of a gate directly precede the line.
-    let first = if only_limited { Key::in_line(name, Class::Limited, 0, 0) } else { gate::place(name, 0)? };
+    let first = if only_limited { Key::in_line(name, Class::Limited, 0, 0) } else { marked::place(name, 0)? };
     let last = Key::in_line(name, Class::Limited, u64::MAX, u64::MAX);
-    let consistency =
-        if Rules::of_thread().lines_need_a_quorum() { Consistency::Quorum } else { Consistency::Local };
     Ok(in_order(read_slots(call, first, last, consistency).await?))
+}
+
+pub(super) fn consistency() -> Consistency {
+    if Rules::of_thread().lines_need_a_quorum() { Consistency::Quorum } else { Consistency::Local }
 }
 
 /// Reads all pages of the keys from `first` to `last`, which are in one lock's places or line.
@@ -154,9 +169,9 @@ pub(super) fn insert(line: &mut Vec<Queued>, request: Queued) {
 
 /// The first requests of a whole line: those that nobody is in the way of.
 pub(in crate::recipes) fn admitted(line: &[Queued]) -> &[Queued] {
-    let mut lowest = Capacity::Unlimited;
+    let mut lowest = MaxHolders::Unlimited;
     let is_blocked = |(ahead, request): (usize, &Queued)| {
-        lowest = request.wish.capacity.behind(lowest);
+        lowest = request.value.max_holders.behind(lowest);
         request.ticket().is_none() || !lowest.has_room(ahead)
     };
     &line[..line.iter().enumerate().position(is_blocked).unwrap_or(line.len())]

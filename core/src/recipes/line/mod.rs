@@ -12,21 +12,22 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `entry` | What the entries say, and which of them hold the lock |
-//! | `place` | A request's own entry |
+//! | `own` | A request's own entry |
 //! | `ahead` | Following the requests ahead |
 //! | `theft` | Evicting them |
 
 mod ahead;
 pub(super) mod entry;
-mod place;
+mod own;
 mod theft;
 
-use std::pin::pin;
+use std::future::pending;
+use std::pin::{Pin, pin};
 use std::time::Duration;
 
 use futures::future::{Either, select, try_join};
 
-use super::holding::Holding;
+use super::holding::{Holding, Try};
 use super::request::Request;
 use super::taking::Otherwise;
 use crate::api::{Found, Queue, Session, set_from};
@@ -34,10 +35,14 @@ use crate::rules::Rules;
 use crate::types::{Error, Generation, KeyId, Value};
 use ahead::Ahead;
 use entry::Stage;
-use place::Place;
+use own::OwnEntry;
 
 /// How long a request that does not queue waits for a rival's next step, in addition to twice the time of its own.
 const SETTLING: Duration = Duration::from_millis(500);
+
+/// How long a rival with a TTL may take to publish its ticket, in addition to four times a request's own steps. After
+/// that its entry is erased, because its node may have failed.
+const MAX_ARRIVAL: Duration = Duration::from_secs(3);
 
 /// A lock's counter, as a request has found it.
 pub(super) struct Counter {
@@ -47,67 +52,63 @@ pub(super) struct Counter {
     pub(super) offset: u64,
 }
 
-/// How a request has left the line.
-pub(super) enum Exit {
-    Granted(Holding),
-    /// It does not wait, and the lock is not available.
-    Declined,
-    /// It has lost its session, its entry or the counter, and has to start again.
-    Interrupted,
-}
-
 impl Request<'_> {
     /// Goes through the line once. `session` is that of the attempt that has found the counter.
-    pub(super) async fn stand_in_line(&self, counter: Counter, session: Session) -> Result<Exit, Error> {
-        let Some(grant) = session.grant() else { return Ok(Exit::Interrupted) };
+    pub(super) async fn stand_in_line(&self, counter: Counter, session: Session) -> Result<Try, Error> {
+        let Some(grant) = session.grant() else { return Ok(Try::Interrupted) };
         let exit = {
             let lost = pin!(session.until(move |state| grant.loss(state)));
-            match select(pin!(self.pass(&counter, &session)), lost).await {
+            match select(pin!(self.take_steps(&counter, &session)), lost).await {
                 Either::Left((exit, _)) => exit,
-                Either::Right(_) => return Ok(Exit::Interrupted),
+                Either::Right(_) => return Ok(Try::Interrupted),
             }
         };
         match exit {
             Ok(Passage::Admitted(token)) if grant.loss(session.state()).is_none() => {
-                Ok(Exit::Granted(Holding::new(session, grant, token)))
+                Ok(Try::Granted(Holding::new(session, grant, token)))
             }
             // The next request must not meet this one's entry.
-            Ok(Passage::Blocked) => session.close_until(self.call.due).await.map(|()| Exit::Declined),
+            Ok(Passage::Blocked) => session.close_until(self.call.due).await.map(|()| Try::Declined),
             Err(Error::LeaseEnded) if session.serves_all_attempts() => Err(Error::LeaseEnded),
-            Ok(Passage::Admitted(_) | Passage::Dropped) | Err(Error::LeaseEnded) => Ok(Exit::Interrupted),
+            Ok(Passage::Admitted(_) | Passage::Dropped) | Err(Error::LeaseEnded) => Ok(Try::Interrupted),
             Err(error) => Err(error),
         }
     }
 
     /// Fails with `LeaseEnded` only if the request could not enter the line.
-    async fn pass(&self, counter: &Counter, session: &Session) -> Result<Passage, Error> {
+    async fn take_steps(&self, counter: &Counter, session: &Session) -> Result<Passage, Error> {
         let (call, started) = (self.call, self.call.cluster.now());
         let thief = match self.otherwise {
             Otherwise::Steal => Some(theft::prepare(self).await?),
+            // A refused request that entered the line would refuse the next, so pollers could keep each other out.
+            Otherwise::GiveUp if Ahead::is_full(self).await? => return Ok(Passage::Blocked),
             Otherwise::Wait | Otherwise::GiveUp => None,
         };
         let early = match Rules::of_thread().tickets_follow_entries() {
             true => None,
             false => Some(self.take_ticket(counter).await?),
         };
-        let mut place = Place::enter(self, session).await?;
+        let mut own = OwnEntry::enter(self, session).await?;
         let steps = async {
             let ticket = if let Some(early) = early { early } else { self.take_ticket(counter).await? };
-            let listing = Ahead::list(self, place.id(), ticket);
-            let mut ahead = try_join(place.advance(Stage::Numbered { ticket }), listing).await?.1;
-            let patience = SETTLING + call.cluster.now().saturating_sub(started) * 2;
+            let listing = Ahead::list(self, own.id(), ticket);
+            let mut ahead = try_join(own.advance(Stage::Numbered { ticket }), listing).await?.1;
+            let took = call.cluster.now().saturating_sub(started);
             match (&thief, self.otherwise) {
-                (Some(thief), _) => theft::evict_all(thief, &mut ahead, patience).await?,
-                (None, Otherwise::GiveUp) => ahead.settle(patience).await?,
-                (None, _) if session.id().has_ttl() => wait_erasably(&mut place, &mut ahead, ticket).await?,
-                (None, _) => ahead.wait().await?,
+                (Some(thief), _) => theft::evict_all(thief, &mut ahead, SETTLING + 2 * took).await?,
+                (None, Otherwise::GiveUp) => ahead.settle(SETTLING + 2 * took).await?,
+                (None, _) if ahead.is_blocking() => {
+                    let turn = pin!(ahead.wait(MAX_ARRIVAL + 4 * took));
+                    await_turn(&mut own, session, ticket, turn).await?;
+                }
+                (None, _) => {}
             }
             Ok(if ahead.is_blocking() { Passage::Blocked } else { Passage::Admitted(ticket) })
         };
         match steps.await {
             // A write that was held up can have an unknown outcome.
             Err(Error::LeaseEnded | Error::WriteOnce | Error::Timeout { .. }) if !call.is_due() => {
-                place.abandon();
+                own.abandon();
                 Ok(Passage::Dropped)
             }
             passage => passage,
@@ -117,36 +118,37 @@ impl Request<'_> {
     /// Fails with `LeaseEnded` if the counter has been erased.
     async fn take_ticket(&self, Counter { id, found, offset }: &Counter) -> Result<Generation, Error> {
         self.tenure.enter_queue(self.call, Queue::Counter).await;
-        let own = set_from(self.call, id, found.clone(), &Value::yes()).await?;
-        let ticket = own.and_then(|own| id.last_ticket(own.generation(), own.found().entry()));
+        let set = set_from(self.call, id, found.clone(), &Value::yes()).await?;
+        let ticket = set.and_then(|set| id.last_ticket(set.generation(), set.found().entry()));
         Ok(Generation(ticket.ok_or(Error::LeaseEnded)?.0.saturating_add(*offset)))
     }
 }
 
 enum Passage {
     Admitted(Generation),
+    /// It does not wait, and the lock is not available.
     Blocked,
+    /// It has lost its entry or the counter.
     Dropped,
 }
 
-/// Waits with a TTL session, which would keep the entry in the line long after this node has failed. So the entry
-/// names the node's own session meanwhile, and rivals erase it if that ends.
-async fn wait_erasably(
-    place: &mut Place<'_>,
-    ahead: &mut Ahead<'_>,
+/// Waits for `turn`, and then makes sure that the entry has lasted.
+///
+/// A TTL session would keep the entry in the line long after this node has failed. So the entry names the node's own
+/// session meanwhile, and rivals erase it if that ends.
+async fn await_turn(
+    own: &mut OwnEntry<'_>,
+    session: &Session,
     ticket: Generation,
+    mut turn: Pin<&mut impl Future<Output = Result<(), Error>>>,
 ) -> Result<(), Error> {
-    if !ahead.is_blocking() {
-        return Ok(());
-    }
-    let mut turn = pin!(ahead.wait());
-    let node = match select(turn.as_mut(), place.node_session()).await {
+    let node = if session.id().has_ttl() { own.node_session() } else { Box::pin(pending()) };
+    let is_checked = Rules::of_thread().waiters_confirm_their_entry();
+    let node = match select(turn.as_mut(), node).await {
+        Either::Left((Ok(()), _)) if is_checked => return own.check().await,
         Either::Left((turn, _)) => return turn,
         Either::Right((node, _)) => node?.id(),
     };
-    try_join(place.advance(Stage::Waiting { ticket, node }), turn).await?;
-    match Rules::of_thread().waiters_confirm_their_entry() {
-        true => place.advance(Stage::Numbered { ticket }).await,
-        false => Ok(()),
-    }
+    try_join(own.advance(Stage::Waiting { ticket, node }), turn).await?;
+    if is_checked { own.advance(Stage::Numbered { ticket }).await } else { Ok(()) }
 }

@@ -17,7 +17,7 @@ use crate::types::Error;
 
 /// Reads the holders, before the thief enters the line.
 pub(super) async fn prepare<'a>(request: &Request<'a>) -> Result<Thief<'a>, Error> {
-    let line = entry::list(request.call, request.name, false).await?;
+    let line = entry::list(request.call, request.name).await?;
     let victims = entry::holders(&line).into_iter().map(Queued::as_holder).gather();
     Thief::of_holders(request.call, request.tenure, victims).await
 }
@@ -54,9 +54,9 @@ async fn evict(
     }
     // A waiter with a TTL is about to say that it waits. Until then, a remote client could be granted the lock, and
     // would have to lose its session.
-    if let Some(patience) = patience.filter(|_| rival.found.owner().is_some_and(|owner| owner.has_ttl())) {
+    if let Some(patience) = patience.filter(|_| rival.has_ttl()) {
         let over = pin!(call.cluster.sleep_until(call.cluster.now().saturating_add(patience)));
-        if let Either::Left((change, _)) = select(next_state(call, rival.clone()), over).await {
+        if let Either::Left((change, _)) = select(next_state(call, rival.clone(), None), over).await {
             return change.map(drop);
         }
     }

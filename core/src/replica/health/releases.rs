@@ -4,13 +4,13 @@ use super::findings::settings::release;
 use super::known::Quotas;
 use crate::replica::peers::Peers;
 use crate::replica::runtime::Identity;
-use crate::types::{Release, Releases, StoreRelease};
+use crate::types::{Release, ReleaseReport, StoreRelease};
 use crate::wire::{Claim, PROTOCOL};
 
 /// Keeps the report within the smallest frame.
 const MAX_OLD_CLIENTS: usize = 100;
 
-pub(crate) fn report(me: &Identity, peers: &Peers, quotas: &Quotas) -> Releases {
+pub(crate) fn report(me: &Identity, peers: &Peers, quotas: &Quotas) -> ReleaseReport {
     let of_store = |Claim { seat, store, .. }, protocol, release: Option<Release>| StoreRelease {
         seat,
         store,
@@ -29,5 +29,5 @@ pub(crate) fn report(me: &Identity, peers: &Peers, quotas: &Quotas) -> Releases 
             old_clients.push(hello.node);
         }
     }
-    Releases { stores, old_clients }
+    ReleaseReport { stores, old_clients }
 }

@@ -8,8 +8,8 @@ use std::time::Duration;
 use futures::TryStreamExt;
 use futures::future::try_join_all;
 use paxoskv_core::recipes::LockGuard;
-use paxoskv_core::wire::Message;
-use paxoskv_core::{Rule, Rules, Settings};
+use paxoskv_core::wire::{Message, Op};
+use paxoskv_core::{Error, Rule, Rules, Settings};
 
 use super::site::{OBSERVER, OTHER_OBSERVER, Site, Stop};
 use paxoskv_support::dice::Dice;
@@ -69,6 +69,59 @@ fn a_dead_waiter_with_a_ttl_blocks_nobody() {
         let next = site.at(2).lock("a").timeout(Duration::from_secs(3));
         assert!(if tries { site.run(next.try_now()).unwrap().is_some() } else { site.run(next).is_ok() });
     }
+}
+
+#[test]
+fn a_request_with_a_ttl_that_dies_on_arrival_blocks_nobody() {
+    let mut site = Site::new();
+    drop(hold_in_line(&mut site));
+    site.lose(|message| matches!(message, Message::Request { op: Op::Set { .. }, .. }));
+    let _arriving = site.begin(site.at(OBSERVER).lock("a").ttl(TTL));
+    site.pass(500);
+    site.stop(OBSERVER, Stop::Kill);
+    assert!(site.run(site.at(2).lock("a").timeout(Duration::from_secs(10))).is_ok());
+}
+
+#[test]
+fn a_waiter_whose_session_has_ended_is_not_granted() {
+    let mut site = Site::new();
+    let holder = hold_in_line(&mut site);
+    site.lose(|message| matches!(message, Message::Request { op: Op::Watch { id, .. }, .. } if id.bucket() == "$end"));
+    let session = site.run(site.at(OBSERVER).open_session()).unwrap();
+    let waiter = site.begin(site.at(OBSERVER).lock("a").bound_to(&session));
+    site.pass(500);
+    site.run(site.at(2).end_session(session.id())).unwrap();
+    drop(holder);
+    site.until(|| waiter.is_done());
+    assert_eq!(waiter.take().err(), Some(Error::LeaseEnded));
+}
+
+#[test]
+fn pollers_do_not_keep_each_other_out() {
+    let mut site = Site::new();
+    let mut holder = Some(hold_in_line(&mut site));
+    let tries: Vec<_> = (0..100)
+        .map(|n| {
+            holder.take_if(|_| n == 30);
+            site.pass(4);
+            site.begin(site.at(n % 5 + 1).lock("a").try_now())
+        })
+        .collect();
+    site.until(|| tries.iter().all(|tried| tried.is_done()));
+    assert!(tries[..80].iter().any(|tried| tried.take().unwrap().is_some()));
+}
+
+#[test]
+fn waiters_share_their_watches() {
+    let mut site = Site::with(|_| {}, |_| Settings { max_requests: 500, ..Settings::default() });
+    let requests: Vec<_> = (0..50)
+        .map(|_| {
+            site.pass(40);
+            site.begin(site.at(1).lock("a").limit(15).ttl(TTL))
+        })
+        .collect();
+    site.pass(500);
+    assert_eq!(requests.iter().filter(|request| request.is_done()).count(), 15);
 }
 
 #[test]
@@ -134,11 +187,12 @@ fn racing_writers_exclude_each_other() {
 
 #[test]
 fn each_rule_of_lines_is_needed() {
-    let needs: [(Rule, fn()); 4] = [
+    let needs: [(Rule, fn()); 5] = [
         (Rule::TicketsFollowEntries, racing_writers_exclude_each_other),
         (Rule::UnknownTicketsAreAhead, racing_writers_exclude_each_other),
         (Rule::LinesNeedAQuorum, a_seat_that_has_missed_the_holder_finds_it),
         (Rule::WaitersConfirmTheirEntry, a_waiter_that_was_taken_for_dead_queues_again),
+        (Rule::WaitersConfirmTheirEntry, a_waiter_whose_session_has_ended_is_not_granted),
     ];
-    assert_eq!(needs.map(|(rule, test)| Rules::without(rule).fail(test)), [true; 4]);
+    assert_eq!(needs.map(|(rule, test)| Rules::without(rule).fail(test)), [true; 5]);
 }

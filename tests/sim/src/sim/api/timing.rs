@@ -88,17 +88,21 @@ impl Run {
             self.time_claim("a lock with a TTL", node, request, Tenure::Ttl(10 * SECOND)).await?;
             let shared = Request { mode: Mode::WaitShared, ..request };
             self.time_claim("a shared lock", node, shared, Tenure::Connection).await?;
+            self.time_claim("a lock", node, request, Tenure::Connection).await?;
+            self.time_claim("a lock with a TTL", node, request, Tenure::Ttl(10 * SECOND)).await?;
         }
         Ok(())
     }
 
-    async fn time_claim(
-        &self,
-        what: &'static str,
-        node: usize,
-        request: Request,
-        tenure: Tenure<'_>,
-    ) -> Checked {
+    async fn time_claim(&self, what: &str, node: usize, request: Request, tenure: Tenure<'_>) -> Checked {
+        // A name that was shared takes four round trips by design, and so is compared with such a name.
+        let was_shared =
+            self.oracle().requests(request.target).any(|mode| mode.is_shared() || mode.limit().is_some());
+        let what = &if was_shared && !request.mode.is_shared() {
+            format!("{what} that was shared")
+        } else {
+            what.into()
+        };
         let granted = self.time(what, self.acquire(&self.at(node), request, tenure)).await??;
         let guard = granted.and_then(|(_, guard)| Rc::into_inner(guard)).ok_or(format!("{what} fails"))?;
         self.time_call("a release", guard.release()).await
@@ -116,17 +120,13 @@ impl Run {
         self.time_call("a failover", next).await?.release().await.map_err(|error| error.to_string())
     }
 
-    async fn time_call<T>(
-        &self,
-        what: &'static str,
-        call: impl IntoFuture<Output = Result<T, Error>>,
-    ) -> Checked<T> {
+    async fn time_call<T>(&self, what: &str, call: impl IntoFuture<Output = Result<T, Error>>) -> Checked<T> {
         self.time(what, call.into_future())
             .await?
             .map_err(|error| format!("{what} fails after the faults: {error}"))
     }
 
-    async fn time<T>(&self, what: &'static str, task: impl Future<Output = T>) -> Checked<T> {
+    async fn time<T>(&self, what: &str, task: impl Future<Output = T>) -> Checked<T> {
         let began = self.clock.micros();
         let result = self.bounded(what, 120 * SECOND, task).await?;
         let time = self.clock.micros() - began;

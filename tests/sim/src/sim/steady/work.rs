@@ -39,7 +39,10 @@ pub(super) async fn work(cluster: &Cluster, kind: u32, name: &str) -> Result<(),
             cluster.erase_prefix(name).await?;
         }
         7 => drop(cluster.update("counter", |n: Option<u32>| n.unwrap_or(0) + 1).await?),
-        8 => cluster.lock("shared").shared().ttl(5 * SECOND).await?.release().await?,
+        8 => {
+            cluster.lock("shared").shared().ttl(5 * SECOND).await?.release().await?;
+            cluster.lock(name).shared().ttl(5 * SECOND).await?.release().await?;
+        }
         9 => {
             let session = cluster.open_session().ttl(5 * SECOND).await?;
             cluster.lock(name).bound_to(&session).await?.release().await?;

@@ -2,33 +2,34 @@
 
 use std::future::IntoFuture;
 
-use super::entry::{Stage, Wish};
+use super::entry::{LineValue, Stage};
 use crate::api::Session;
 use crate::api::call::{BoxFuture, Call};
 use crate::recipes::request::Request;
 use crate::types::{Bucket, Error, Key, KeyId, KeyVersion, LOCKS, Lease, RequestId, Value};
+use crate::wire::Op;
 
 /// Each time that a key is taken, a request chooses among this many times more.
 const SPREAD: u64 = 16;
 
-pub(super) struct Place<'a> {
+pub(super) struct OwnEntry<'a> {
     call: &'a Call,
     key: KeyId,
     request: RequestId,
     version: KeyVersion,
-    wish: Wish,
+    value: LineValue,
 }
 
-impl<'a> Place<'a> {
+impl<'a> OwnEntry<'a> {
     /// Puts the entry. A node reuses its keys, so that a busy lock does not leave a vacant one for each request.
     pub(super) async fn enter(request: &Request<'a>, session: &Session) -> Result<Self, Error> {
-        let (call, capacity, holder) = (request.call, request.capacity, request.holder.clone());
-        let wish = Wish { capacity, stage: Stage::Arrived, since: call.cluster.unix_ms(), holder };
+        let (call, max_holders, holder) = (request.call, request.max_holders, request.holder.clone());
+        let value = LineValue { max_holders, stage: Stage::Arrived, since: call.cluster.unix_ms(), holder };
         let (mut slot, mut slots) = (0, 1_u64);
         loop {
-            let key = Key::in_line(request.name, capacity.class(), call.node_number(), slot);
+            let key = Key::in_line(request.name, max_holders.class(), call.node_number(), slot);
             let nonce = call.new_nonce().await?;
-            let put = call.cluster.put(key.clone(), Value::from_wire(&wish)).library(LOCKS).due(call.due);
+            let put = call.cluster.put(key.clone(), Value::from_wire(&value)).library(LOCKS).due(call.due);
             match put.erasable_as(nonce).mutable().bound_to(session).await {
                 Ok(chosen) if chosen.won() => {
                     let key = KeyId::of(&Bucket::system(LOCKS), &key);
@@ -37,7 +38,7 @@ impl<'a> Place<'a> {
                         key,
                         request: RequestId(nonce),
                         version: chosen.version(),
-                        wish,
+                        value,
                     });
                 }
                 Ok(_) => slots = slots.saturating_mul(SPREAD),
@@ -60,10 +61,16 @@ impl<'a> Place<'a> {
 
     /// Fails with `LeaseEnded` if the entry has been erased.
     pub(super) async fn advance(&mut self, stage: Stage) -> Result<(), Error> {
-        self.wish.stage = stage;
-        let swapped = self.call.swap(self.key.clone(), self.version, Value::from_wire(&self.wish)).await?;
+        self.value.stage = stage;
+        let swapped = self.call.swap(self.key.clone(), self.version, Value::from_wire(&self.value)).await?;
         self.version = swapped.filter(|swapped| swapped.won()).ok_or(Error::LeaseEnded)?.version();
         Ok(())
+    }
+
+    /// Fails with `LeaseEnded` if the entry has ended.
+    pub(super) async fn check(&self) -> Result<(), Error> {
+        let found = self.call.state(Op::Get { id: self.key.clone() }).await?.found;
+        found.filter(|found| found.entry().request == self.request).map(drop).ok_or(Error::LeaseEnded)
     }
 
     /// Ends the entry, whose session may go on.
