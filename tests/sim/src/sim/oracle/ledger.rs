@@ -57,12 +57,22 @@ pub struct Ledger {
     /// The version that each mutable put or swap has written, by its own latch. TTL sessions are left out.
     written: BTreeMap<Lease, KeyVersion>,
     choices: u64,
+    /// Whether the bootstrap has finished the upgrade. Stores then derive its key, without any vote.
+    pub(super) starts_finished: bool,
 }
 
 impl Ledger {
     pub(super) fn new(bootstrap: &Bootstrap) -> Self {
         let (proposals, chosen, ended, written) = Default::default();
-        Self { rosters: Rosters::new(bootstrap), proposals, chosen, ended, written, choices: 0 }
+        Self {
+            rosters: Rosters::new(bootstrap),
+            proposals,
+            chosen,
+            ended,
+            written,
+            choices: 0,
+            starts_finished: false,
+        }
     }
 
     /// The number of choices so far. It serves as the cluster's logical time.
@@ -152,6 +162,7 @@ impl Ledger {
                 Ok(())
             }
             Some(_) => Err(format!("a node reports another entry than the chosen one in {register:?}")),
+            None if self.starts_finished && register.id.bucket() == "$upgrade" => Ok(()),
             None => Err(format!("a node reports an entry as chosen that has no quorum in {register:?}")),
         }
     }
