@@ -251,8 +251,9 @@ impl Party {
             let mut keys = self.call.cluster.keys(prefix).library(bucket).due(self.call.due).consistent();
             while let Some(Listed { key, found }) = keys.try_next().await? {
                 // The names of other barriers can start with this one's.
-                let is_slot =
-                    Reader::new(key.cbor()).text().is_ok_and(|key| !key[prefix.len()..].contains('/'));
+                let rest =
+                    Reader::new(key.cbor()).text().ok().and_then(|key| key.strip_prefix(prefix.as_str()));
+                let is_slot = rest.is_some_and(|rest| !rest.as_bytes().contains(&b'/'));
                 if let Some(owner) = found.owner().filter(|_| is_slot) {
                     sessions.insert(owner);
                     has_old |= bucket == BARRIERS;
