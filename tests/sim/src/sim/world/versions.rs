@@ -8,9 +8,14 @@ use crate::previous;
 use paxoskv_support::dice::Stream;
 
 impl World {
+    /// Whether nodes may have the previous release. One seat bootstraps alone, and so finishes the upgrade.
+    fn can_go_back(&self) -> bool {
+        self.plan.upgrades && self.plan.seats > 1
+    }
+
     /// The protocol version of a process that starts now.
     pub(super) fn choose_version(&mut self, host: usize) -> u32 {
-        if self.plan.upgrades && self.faulty && self.dice.of(Stream::Host(host)).chance(500) {
+        if self.can_go_back() && self.faulty && self.dice.of(Stream::Host(host)).chance(500) {
             OLDEST_PROTOCOL
         } else {
             PROTOCOL
@@ -25,7 +30,7 @@ impl World {
         to: Option<usize>,
     ) -> Result<Vec<u8>, String> {
         let are_current = [from].into_iter().chain(to).all(|host| self.hosts[host].version == PROTOCOL);
-        if are_current && !self.plan.upgrades {
+        if are_current && !self.can_go_back() {
             return Ok(frame);
         }
         let mut messages = read_frame(&frame).map_err(|e| format!("a node sent a malformed frame: {e}"))?;
