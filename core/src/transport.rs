@@ -7,7 +7,7 @@
 use std::task::{Context, Poll};
 
 pub use crate::deprecated::transport::*;
-use crate::types::Incarnation;
+use crate::types::{Incarnation, Seat, StoreId};
 
 /// Identifies a link between two nodes. The transport assigns the IDs and must never reuse one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -85,6 +85,33 @@ impl CloseReason {
     pub fn restarted() -> Self {
         Self::Faulty("the node has restarted".into())
     }
+}
+
+/// A node that holds a seat or may get one. See [`Overview::members`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Member {
+    /// Its store, which outlasts its addresses.
+    pub store: StoreId,
+    /// The seat that it holds, as far as this node knows.
+    pub seat: Option<Seat>,
+    /// This transport's link to it.
+    pub link: Option<LinkId>,
+    /// The addresses that it last announced, in the formats of all its transports.
+    pub addresses: Vec<String>,
+}
+
+/// What a node knows about its cluster. See [`Transport::review`].
+pub trait Overview {
+    /// Returns the other nodes that hold a seat or may get one. Any other announced address is obsolete.
+    fn members(&self) -> Vec<Member>;
+
+    /// Returns this transport's links to other observers, if this node is an observer with a quorum. It needs them only
+    /// to learn the seats' addresses, and then this returns `None`.
+    fn unneeded_links(&self) -> Option<Vec<LinkId>>;
+
+    /// Stops announcing some of this node's addresses. It is not enough to omit them from [`Transport::addresses`].
+    fn withdraw(&mut self, addresses: &[String]);
 }
 
 /// Carries frames between nodes.
@@ -169,6 +196,12 @@ pub trait Transport {
         self.is_relayed(link)
     }
 
+    /// Lets the transport follow the cluster, so that it can drop obsolete addresses and links.
+    ///
+    /// It is called once after the configured addresses have been [dialled](Self::dial), and then about every second
+    /// while the node is active. A transport that wraps another should forward this call.
+    fn review(&mut self, _node: &mut dyn Overview) {}
+
     /// Polls for the next event.
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event>;
 
@@ -217,6 +250,34 @@ fn rename(event: Event, name: impl Fn(LinkId) -> LinkId) -> Event {
         Event::Frame { link, bytes } => Event::Frame { link: name(link), bytes },
         Event::Down { link, reason, gone } => Event::Down { link: name(link), reason, gone },
         other @ (Event::Left { .. } | Event::Unreachable { .. }) => other,
+    }
+}
+
+/// The overview for one of two joined transports, whose links have IDs of this `parity`.
+struct Half<'a> {
+    whole: &'a mut dyn Overview,
+    parity: u64,
+}
+
+impl Half<'_> {
+    fn inner(&self, link: LinkId) -> Option<LinkId> {
+        (link.0 % 2 == self.parity).then_some(LinkId(link.0 / 2))
+    }
+}
+
+impl Overview for Half<'_> {
+    fn members(&self) -> Vec<Member> {
+        let mut members = self.whole.members();
+        members.iter_mut().for_each(|member| member.link = member.link.and_then(|link| self.inner(link)));
+        members
+    }
+
+    fn unneeded_links(&self) -> Option<Vec<LinkId>> {
+        Some(self.whole.unneeded_links()?.into_iter().filter_map(|link| self.inner(link)).collect())
+    }
+
+    fn withdraw(&mut self, addresses: &[String]) {
+        self.whole.withdraw(addresses);
     }
 }
 
@@ -272,6 +333,11 @@ impl<A: Transport, B: Transport> Transport for Joined<A, B> {
         } else {
             self.odd.is_relayed_now(inner)
         }
+    }
+
+    fn review(&mut self, node: &mut dyn Overview) {
+        self.even.review(&mut Half { whole: node, parity: 0 });
+        self.odd.review(&mut Half { whole: node, parity: 1 });
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

@@ -149,6 +149,11 @@ impl<T> Hub<T> {
         self.links().iter().filter(|(_, entry)| is_wanted(&entry.about)).map(|(link, _)| *link).collect()
     }
 
+    /// Reads a link's transport data, unless the link is down.
+    pub fn about<R>(&self, link: LinkId, read: impl FnOnce(&T) -> R) -> Option<R> {
+        self.links().get(&link).map(|entry| read(&entry.about))
+    }
+
     /// Waits until `link` is down.
     pub async fn until_down(&self, link: LinkId) {
         let alive = self.links().get(&link).map(|entry| entry.alive.clone());

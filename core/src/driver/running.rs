@@ -145,7 +145,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     pub(super) fn review_links(&mut self) {
         if self.timer.now() >= self.links_due {
             self.links_due = self.timer.now().saturating_add(LINKS_INTERVAL);
-            self.replica.review_links(&self.transport);
+            self.replica.review_links(&mut self.transport);
             #[cfg(not(target_family = "wasm"))]
             if tracing::level_filters::LevelFilter::current() >= tracing::Level::WARN {
                 self.long_wait.review(

@@ -250,7 +250,7 @@ impl Replica {
     }
 
     /// Records what can change while links stay up: the transport's addresses, and the paths of links to seats.
-    pub(crate) fn review_links(&mut self, transport: &impl Transport) {
+    pub(crate) fn review_links(&mut self, transport: &mut impl Transport) {
         for link in self.peers.seat_links() {
             self.peers.set_relayed_now(link, transport.is_relayed_now(link));
         }
@@ -258,6 +258,9 @@ impl Replica {
         (self.cx.counters.direct_links, self.cx.counters.relayed_links) = (paths.direct, paths.relayed);
         if self.cx.me.seat.is_some() && self.stopped.is_none() && !self.peers.links().is_empty() {
             self.peers.announce(&mut self.cx, transport.addresses());
+        }
+        if self.stopped.is_none() {
+            transport.review(&mut self.peers.overview(&mut self.cx, &self.membership));
         }
     }
 

@@ -159,6 +159,14 @@ impl<T: Transport> Transport for Maybe<T> {
         self.0.as_ref().is_some_and(|transport| transport.is_relayed_now(link))
     }
 
+    /// No other transport uses it.
+    #[cfg(feature = "libp2p")]
+    fn review(&mut self, node: &mut dyn paxoskv_core::transport::Overview) {
+        if let Some(transport) = &mut self.0 {
+            transport.review(node);
+        }
+    }
+
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         self.0.as_mut().map_or(Poll::Pending, |transport| transport.poll_event(cx))
     }

@@ -85,6 +85,24 @@ impl Peers {
         );
     }
 
+    /// Announces this seat's addresses without those that its transport knows to be gone.
+    pub(super) fn withdraw(&mut self, cx: &mut Context, gone: &[String]) {
+        let Some(mut own) = self.addresses.0.get(&cx.me.store).cloned() else { return };
+        if own.addresses.iter().any(|address| gone.contains(address)) {
+            own.addresses.retain(|address| !gone.contains(address));
+            own.revision += 1;
+            self.record_and_forward(&mut cx.outbox, None, own);
+        }
+    }
+
+    /// The claims of the announced stores that hold a seat, may get one, or may be needed for a state transfer.
+    pub(super) fn announced_claims(&self, membership: &Membership) -> Vec<Claim> {
+        let is_current = |claim: &Claim| {
+            may_hold(membership, claim) || membership.held_previously(claim.seat, claim.store)
+        };
+        self.addresses.0.values().map(|latest| latest.claim).filter(is_current).gather()
+    }
+
     /// Records and dials a seat's addresses, and forwards the announcement if it is new.
     pub(crate) fn record_addresses(
         &mut self,

@@ -9,6 +9,7 @@ mod copies;
 mod electorate;
 mod greeting;
 mod membership;
+mod overview;
 mod paths;
 mod poll;
 mod silence;
