@@ -149,6 +149,13 @@ impl<P: Proofs> Handshake<P> {
         Ok(Self { dialed, mine, connection: nonce, proofs, agreed: false })
     }
 
+    /// Adds an [extension](Preface::extension) to this side's preface, unless it would then be too long.
+    #[must_use]
+    pub fn extended(mut self, extension: &[u8]) -> Self {
+        self.mine.extend(extension);
+        self
+    }
+
     /// Returns the first message to send: this side's encoded preface.
     #[must_use]
     pub fn first(&self) -> &[u8] {

@@ -6,12 +6,12 @@
 //! | 1 | The protocol version, [`VERSION`] |
 //! | 1 | Flags: bit 0 if the sender has a cluster secret, bit 1 if it has a cluster name to prove |
 //! | 32 | The sender's nonce; the dialer's is also the connection ID |
-//! | rest | Reserved for later versions and ignored |
+//! | rest | The transport's [extension](Preface::extension), which is ignored unless it is known |
 //!
 //! Authentication covers every byte of both prefaces, so with a secret any tampering is detected.
 
 use crate::goodbye::{CloseCode, Goodbye};
-use crate::random::Nonce;
+use crate::random::{NONCE_LEN, Nonce};
 
 /// The version of the link protocol that this crate implements.
 pub const VERSION: u8 = 1;
@@ -22,6 +22,9 @@ pub const MAX_LEN: usize = 128;
 const MAGIC: &[u8; 4] = b"PXKV";
 const SECRET: u8 = 1;
 const NAMED: u8 = 2;
+
+/// The length of a preface without an extension, in bytes.
+const FIXED_LEN: usize = MAGIC.len() + 2 + NONCE_LEN;
 
 /// The first message that each side of a connection sends.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,6 +48,19 @@ impl Preface {
         let flags = if secret { SECRET } else { 0 } | if named { NAMED } else { 0 };
         let wire = [MAGIC, [VERSION, flags].as_slice(), &nonce].concat();
         Self { version: VERSION, secret, named, nonce, wire }
+    }
+
+    /// Returns the bytes after the nonce.
+    #[must_use]
+    pub fn extension(&self) -> &[u8] {
+        self.wire.get(FIXED_LEN..).unwrap_or_default()
+    }
+
+    /// Omits an extension that would exceed [`MAX_LEN`].
+    pub(crate) fn extend(&mut self, extension: &[u8]) {
+        if self.wire.len() + extension.len() <= MAX_LEN {
+            self.wire.extend_from_slice(extension);
+        }
     }
 
     /// Returns the wire encoding.

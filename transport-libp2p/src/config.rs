@@ -8,7 +8,9 @@ use libp2p::{Multiaddr, PeerId};
 use paxoskv_links::{LinkSettings, Secret};
 
 use crate::address::{Address, circuit_through, is_loopback, is_relayed};
+use crate::error::SetupError;
 use crate::identity::Identity;
+use crate::timeouts::STRANGER_PAUSE;
 
 /// Configuration for a [`Libp2pTransport`](crate::Libp2pTransport) with a swarm of its own. The defaults suit most deployments.
 #[derive(Clone, Debug)]
@@ -53,7 +55,7 @@ impl Default for Libp2pConfig {
             wait_at_relays: false,
             link: LinkSettings::default(),
             ping_interval: Duration::from_secs(10),
-            unauthenticated_pause: Self::UNAUTHENTICATED_PAUSE,
+            unauthenticated_pause: STRANGER_PAUSE,
         }
     }
 }
@@ -127,54 +129,7 @@ impl FromStr for Relay {
     }
 }
 
-/// The error returned when a transport cannot be created.
-#[derive(Debug, thiserror::Error)]
-pub enum SetupError {
-    /// The transport was created outside a Tokio runtime.
-    #[error("the libp2p transport needs a tokio runtime: create it inside one")]
-    NoRuntime,
-    /// A listen address is invalid.
-    #[error(
-        "invalid listen address {0:?}: expected a multiaddr with an IP address, such as /ip4/127.0.0.1/tcp/0, \
-         /ip4/127.0.0.1/udp/0/quic-v1 or /ip4/127.0.0.1/tcp/0/ws"
-    )]
-    Address(String),
-    /// A listen address uses QUIC, but the `quic` feature is disabled.
-    #[error("{0} needs QUIC, which this build lacks: build with the `quic` feature, or listen on TCP")]
-    NoQuic(Multiaddr),
-    /// A listen address is not a loopback address, and there is no secret.
-    #[error(
-        "{0} is reachable from other machines, so it needs a cluster secret: set one, or listen on /ip4/127.0.0.1/…"
-    )]
-    NeedsSecret(Multiaddr),
-    /// A listen address uses WebSocket and there is no secret, so any page in a local browser could connect.
-    #[error(
-        "any web page could connect to {0} because libp2p does not check origins, so it needs a cluster secret: \
-         set one, or admit pages with --listen and --allow-origin"
-    )]
-    PagesNeedSecret(Multiaddr),
-    /// A listen address is already in use.
-    #[error("{address} is in use, perhaps by a node in the same seat: stop it, or use another address")]
-    InUse {
-        /// The listen address.
-        address: Multiaddr,
-    },
-    /// Listening failed for another reason.
-    #[error("cannot listen on {address}: {reason}; use a free port on a local address")]
-    Listen {
-        /// The listen address.
-        address: Multiaddr,
-        /// The underlying error.
-        reason: String,
-    },
-    /// A libp2p component failed to initialise.
-    #[error("libp2p cannot start: {0}")]
-    System(String),
-}
-
 impl Libp2pConfig {
-    pub(crate) const UNAUTHENTICATED_PAUSE: Duration = Duration::from_secs(60);
-
     /// Parses and validates the listen addresses.
     pub(crate) fn listeners(&self) -> Result<Vec<Multiaddr>, SetupError> {
         self.listen.iter().map(|text| self.listener(text)).collect()

@@ -12,9 +12,9 @@
 //! There are two ways to run it:
 //!
 //! * [`Behaviour`] goes into an application's swarm, and uses its connections and peer ID.
-//! * [`Libp2pTransport::new`] runs that behaviour in a swarm of its own. Until step 3, such a node serves no other
-//!   protocol, so an unauthenticated peer learns nothing beyond the handshake. Members can also use identify, ping,
-//!   relaying and hole punching.
+//! * [`Libp2pTransport::new`] runs that behaviour in a swarm of its own, with the default feature `swarm`. Members can
+//!   also use identify, ping, relaying and hole punching. These streams get no answer before step 3, so an
+//!   unauthenticated peer learns only the protocols' names.
 //!
 //! Relayed links use circuit relay v2, and are encrypted end to end. Hole punching (`DCUtR`) then tries to make them
 //! direct. `WebTransport` is not supported, because rust-libp2p cannot listen on it.
@@ -24,7 +24,7 @@
 //! | [`address`], [`frames`], `proofs` | The protocol, independent of sockets |
 //! | `schedule` | Which addresses to dial and when, as a state machine |
 //! | `behaviour` | The links in any swarm, and the handle that the core polls |
-//! | `peers`, `members` | Authentication state, and limits on unauthenticated peers |
+//! | `peers`, `allowance`, `members` | Authentication state, and limits on unauthenticated peers |
 //! | `swarm` | The transport's own swarm, natively and in a browser |
 //!
 //! [`paxoskv_links`] has the parts shared with other transports: the secret, prefaces, goodbyes and queues.
@@ -46,22 +46,40 @@
 //! # Ok(()) }
 //! ```
 
+// Only the transport's own swarm uses some inputs of the schedule and the behaviour.
+#![cfg_attr(not(feature = "swarm"), allow(dead_code))]
+
 pub mod address;
+#[cfg(feature = "swarm")]
+mod allowance;
 mod behaviour;
+#[cfg(feature = "swarm")]
 mod config;
+#[cfg(feature = "swarm")]
 mod deprecated;
+mod error;
 pub mod frames;
+#[cfg(feature = "swarm")]
 mod identity;
+#[cfg(feature = "swarm")]
 mod members;
 mod peers;
 mod proofs;
 mod schedule;
+#[cfg(feature = "swarm")]
 mod swarm;
 mod timeouts;
 
+// For `paxoskv`; not a stable API.
+#[doc(hidden)]
+pub use behaviour::Fault;
 pub use behaviour::{Behaviour, BehaviourConfig, Event, Libp2pTransport};
-pub use config::{BadRelay, Libp2pConfig, Reachability, Relay, SetupError};
+#[cfg(feature = "swarm")]
+pub use config::{BadRelay, Libp2pConfig, Reachability, Relay};
+#[cfg(feature = "swarm")]
 pub use deprecated::*;
+pub use error::SetupError;
+#[cfg(feature = "swarm")]
 pub use identity::{BadIdentity, Identity};
 pub use libp2p;
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret};

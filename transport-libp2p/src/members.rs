@@ -1,8 +1,9 @@
 //! Restricts libp2p's other protocols to authenticated peers.
 //!
 //! Otherwise identify would reveal this node's addresses to any peer, and the relay would carry its traffic. Each
-//! connection has an [`Access`] that blocks these protocols until the peer authenticates. Outbound streams are also
-//! held until the peer is known to accept them, because libp2p treats a rejected protocol as unsupported.
+//! connection has an [`Access`] that blocks these protocols until the peer authenticates. libp2p treats a rejected
+//! protocol as unsupported for good. So inbound streams are accepted and held unread, and outbound ones are held until
+//! the peer is known to accept them.
 //!
 //! A relay that is no member gets only what its clients have to offer.
 
@@ -11,7 +12,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 
+use futures::future::BoxFuture;
 use futures::task::AtomicWaker;
+use futures::{FutureExt, TryFutureExt};
 use libp2p::core::transport::PortUse;
 use libp2p::core::upgrade::{InboundUpgrade, UpgradeInfo};
 use libp2p::core::{Endpoint, Multiaddr};
@@ -31,6 +34,9 @@ use crate::peers::{Admission, PeerState, Peers};
 /// The protocols that a foreign relay may use.
 const FOR_RELAYS: [&str; 3] = ["/libp2p/circuit/relay/0.2.0/stop", "/ipfs/id/1.0.0", PING];
 const PING: &str = "/ipfs/ping/1.0.0";
+
+/// The most streams of one connection that wait for its peer to authenticate.
+const MAX_EARLY: usize = 16;
 
 /// The limit on unauthenticated connections has been reached.
 #[derive(Debug, thiserror::Error)]
@@ -109,7 +115,7 @@ impl<B> Members<B> {
             waker: AtomicWaker::new(),
         });
         self.accesses.insert(connection, Arc::clone(&access));
-        GatedHandler { access, handler, held: VecDeque::new() }
+        GatedHandler { access, handler, held: VecDeque::new(), early: VecDeque::new() }
     }
 }
 
@@ -201,9 +207,25 @@ pub(crate) struct GatedHandler<H: ConnectionHandler> {
     handler: H,
     /// Outbound stream requests, held until the peer accepts them.
     held: VecDeque<SubstreamProtocol<H::OutboundProtocol, H::OutboundOpenInfo>>,
+    /// Inbound streams, held until the peer is admitted.
+    early: VecDeque<FullyNegotiatedInbound<GatedProtocols<H::InboundProtocol>, H::InboundOpenInfo>>,
 }
 
-/// The inbound protocols behind a gate. None are offered while it is closed.
+impl<H: ConnectionHandler> GatedHandler<H> {
+    /// Passes on the inbound streams that an admitted peer may use, and resets the others.
+    fn release_early(&mut self, admission: Admission) {
+        for FullyNegotiatedInbound { protocol: (protocol, is_for_relays), info } in self.early.drain(..) {
+            if admission == Admission::Member || is_for_relays {
+                // A peer that opens a gated stream also accepts ours.
+                self.access.answered.store(true, Ordering::Release);
+                let inbound = FullyNegotiatedInbound { protocol, info };
+                self.handler.on_connection_event(ConnectionEvent::FullyNegotiatedInbound(inbound));
+            }
+        }
+    }
+}
+
+/// The inbound protocols behind a gate. Their upgrades must not use the stream, because they run while it is closed.
 pub(crate) struct GatedProtocols<P> {
     admission: Admission,
     lacks_ping: bool,
@@ -217,21 +239,22 @@ impl<P: UpgradeInfoSend> UpgradeInfo for GatedProtocols<P> {
     fn protocol_info(&self) -> Self::InfoIter {
         let is_offered = |protocol: &P::Info| match self.admission {
             _ if self.lacks_ping && protocol.as_ref() == PING => false,
-            Admission::None => false,
             Admission::Relay => FOR_RELAYS.contains(&protocol.as_ref()),
-            Admission::Member => true,
+            Admission::None | Admission::Member => true,
         };
         self.protocols.protocol_info().filter(is_offered).collect::<Vec<_>>().into_iter()
     }
 }
 
 impl<P: InboundUpgradeSend> InboundUpgrade<Stream> for GatedProtocols<P> {
-    type Output = P::Output;
+    /// With whether a foreign relay may use the protocol.
+    type Output = (P::Output, bool);
     type Error = P::Error;
-    type Future = P::Future;
+    type Future = BoxFuture<'static, Result<Self::Output, P::Error>>;
 
     fn upgrade_inbound(self, stream: Stream, info: Self::Info) -> Self::Future {
-        self.protocols.upgrade_inbound(stream, info)
+        let is_for_relays = FOR_RELAYS.contains(&info.as_ref());
+        self.protocols.upgrade_inbound(stream, info).map_ok(move |output| (output, is_for_relays)).boxed()
     }
 }
 
@@ -262,8 +285,9 @@ impl<H: ConnectionHandler> ConnectionHandler for GatedHandler<H> {
         cx: &mut Context<'_>,
     ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, Self::OutboundOpenInfo, Self::ToBehaviour>> {
         self.access.waker.register(cx.waker());
-        if self.access.peer.admission() == Admission::None {
-            return Poll::Pending;
+        match self.access.peer.admission() {
+            Admission::None => return Poll::Pending,
+            admission => self.release_early(admission),
         }
         let answered = self.access.answered.load(Ordering::Acquire);
         loop {
@@ -298,10 +322,9 @@ impl<H: ConnectionHandler> ConnectionHandler for GatedHandler<H> {
         >,
     ) {
         self.handler.on_connection_event(match event {
-            ConnectionEvent::FullyNegotiatedInbound(FullyNegotiatedInbound { protocol, info }) => {
-                // A peer that opens a gated stream also accepts ours.
-                self.access.set_answered();
-                ConnectionEvent::FullyNegotiatedInbound(FullyNegotiatedInbound { protocol, info })
+            // The connection polls this handler next.
+            ConnectionEvent::FullyNegotiatedInbound(inbound) => {
+                return self.early.extend(Some(inbound).filter(|_| self.early.len() < MAX_EARLY));
             }
             ConnectionEvent::ListenUpgradeError(ListenUpgradeError { info, error }) => {
                 ConnectionEvent::ListenUpgradeError(ListenUpgradeError { info, error })

@@ -14,6 +14,9 @@
 //! The HMAC uses the key for `paxoskv transport-libp2p key v1` (`docs/internals/formats.md#handshake`), and covers
 //! these length-prefixed parts: `dialer` or `listener`; the dialler's peer ID and preface; the listener's peer ID and
 //! preface; and `secret`, or `cluster` and the name (empty if either side has none).
+//!
+//! A behaviour cannot read its swarm's peer ID, so the application may have given it a wrong one. It therefore extends
+//! its preface with the byte 1 and that ID, and the other side reports a mismatch instead of a wrong secret.
 
 use hmac::{Hmac, KeyInit, Mac};
 use libp2p::PeerId;
@@ -30,6 +33,25 @@ const PROOF_LEN: usize = 32;
 
 /// Each side's final message, which signals that it now serves the member-only protocols.
 const READY: &[u8] = &[];
+
+/// The first byte of a preface's extension that names the sender's peer ID.
+const OWN_ID: u8 = 1;
+
+/// The extension with which a preface names its sender.
+pub(crate) fn naming(me: PeerId) -> Vec<u8> {
+    [vec![OWN_ID], me.to_bytes()].concat()
+}
+
+/// Checks that a preface does not name another sender than the connection has authenticated.
+fn check_sender(preface: &Preface, sender: PeerId) -> Result<(), Goodbye> {
+    match preface.extension() {
+        [OWN_ID, named @ ..] if !named.starts_with(&sender.to_bytes()) => {
+            let reason = format!("wrong peer ID: give the behaviour its swarm's own, which is {sender}");
+            Err(Goodbye::new(CloseCode::Refused, reason))
+        }
+        _ => Ok(()),
+    }
+}
 
 /// One side's inputs to the handshake. `proven` is called once the peer has authenticated, before the peer is notified.
 pub(crate) struct Side<'a, F> {
@@ -89,6 +111,7 @@ impl<F: FnOnce()> Proofs for Proving<'_, F> {
             return Ok(Step::wait(vec![READY.to_vec()], Self::Ready));
         };
         let (me, other) = side.peers;
+        check_sender(if *dialed { listener } else { dialer }, other)?;
         let (dialer_id, listener_id) = if *dialed { (me, other) } else { (other, me) };
         let transcript = Transcript { dialer: (dialer_id, dialer), listener: (listener_id, listener) };
         let shown = |secret: &Secret, role| {

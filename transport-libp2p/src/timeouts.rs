@@ -5,6 +5,9 @@ use std::time::Duration;
 use paxoskv_links::LinkSettings;
 use paxoskv_links::dialing::MAX_TIMEOUT_FACTOR;
 
+/// The default delay after a refusal involving a peer that nobody has named as a member.
+pub(crate) const STRANGER_PAUSE: Duration = Duration::from_secs(60);
+
 /// The most round trips of one stage. A relayed round trip counts as two.
 const MAX_ROUND_TRIPS: u32 = 10;
 

@@ -12,8 +12,11 @@ use crate::address::{circuit_through, is_loopback, is_relayed, is_scoped};
 /// The most observed hosts that are kept.
 const MAX_OBSERVED: usize = 4;
 
+/// The most expired addresses that wait to be withdrawn.
+const MAX_EXPIRED: usize = 64;
+
 /// See the [module](self). No address ends with this node's peer ID.
-#[derive(Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Advertised {
     /// What the user or another behaviour vouches for, which includes reservations at relays.
     external: Vec<Multiaddr>,
@@ -23,6 +26,8 @@ pub(super) struct Advertised {
     listening: BTreeSet<Multiaddr>,
     /// Circuits through the members that this node has dialled, for a node that cannot listen.
     through_members: Vec<(ConnectionId, Multiaddr)>,
+    /// The addresses that the swarm has declared invalid, and that the node may still announce.
+    expired: Vec<Multiaddr>,
 }
 
 fn without_peer(address: &Multiaddr) -> Multiaddr {
@@ -43,6 +48,32 @@ fn host_of(address: &Multiaddr) -> Option<IpAddr> {
 
 impl Advertised {
     pub(super) fn record(&mut self, event: &FromSwarm<'_>) {
+        let expires = matches!(event, FromSwarm::ExpiredListenAddr(_) | FromSwarm::ExternalAddrExpired(_));
+        let before = expires.then(|| self.all());
+        self.apply(event);
+        if let Some(before) = before {
+            let after = self.all();
+            self.expired.extend(before.into_iter().filter(|way| !after.contains(way)));
+            self.expired.drain(..self.expired.len().saturating_sub(MAX_EXPIRED));
+        }
+    }
+
+    /// Takes the addresses that have expired and not returned.
+    pub(super) fn take_expired(&mut self) -> Vec<Multiaddr> {
+        let mut expired = std::mem::take(&mut self.expired);
+        expired.retain(|way| !self.all().contains(way));
+        expired
+    }
+
+    /// Adds what the swarm has told an earlier behaviour.
+    pub(super) fn inherit(&mut self, earlier: &Self) {
+        self.listening.extend(earlier.listening.iter().cloned());
+        let external: Vec<_> =
+            earlier.external.iter().filter(|way| !self.external.contains(way)).cloned().collect();
+        self.external.extend(external);
+    }
+
+    fn apply(&mut self, event: &FromSwarm<'_>) {
         match event {
             FromSwarm::NewListenAddr(new) if !is_relayed(new.addr) => {
                 self.listening.insert(without_peer(new.addr));

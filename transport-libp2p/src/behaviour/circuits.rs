@@ -7,6 +7,7 @@ use libp2p::multiaddr::Protocol;
 use libp2p::swarm::ConnectionId;
 use libp2p::{Multiaddr, PeerId, relay};
 
+use super::handler::Framing;
 use super::report::StreamReply;
 use crate::address::is_relayed;
 
@@ -43,12 +44,14 @@ impl Limit {
     }
 }
 
+/// What each connected relay has announced.
+pub(super) type Limits = HashMap<PeerId, Option<Limit>>;
+
 /// See the [module](self).
 #[derive(Default)]
 pub(super) struct Circuits {
-    /// What each connected relay has announced.
-    limits: HashMap<PeerId, Option<Limit>>,
-    awaited: HashMap<ConnectionId, StreamReply>,
+    pub(super) limits: Limits,
+    awaited: HashMap<ConnectionId, (Framing, StreamReply)>,
 }
 
 impl Circuits {
@@ -79,16 +82,17 @@ impl Circuits {
         self.limits.get(&relay.filter(|_| is_relayed(way))?).copied().unwrap_or(Some(Limit::default()))
     }
 
-    pub(super) fn await_stream(&mut self, id: ConnectionId, reply: StreamReply) {
-        self.awaited.insert(id, reply);
+    pub(super) fn await_stream(&mut self, id: ConnectionId, framing: Framing, reply: StreamReply) {
+        self.awaited.insert(id, (framing, reply));
     }
 
-    pub(super) fn is_awaited(&self, id: ConnectionId) -> bool {
-        self.awaited.contains_key(&id)
+    /// The framing of the link that waits for this circuit, if any.
+    pub(super) fn awaited(&self, id: ConnectionId) -> Option<Framing> {
+        self.awaited.get(&id).map(|(framing, _)| *framing)
     }
 
     pub(super) fn take_reply(&mut self, id: ConnectionId) -> Option<StreamReply> {
-        self.awaited.remove(&id)
+        self.awaited.remove(&id).map(|(_, reply)| reply)
     }
 }
 

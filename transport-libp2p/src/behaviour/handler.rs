@@ -2,19 +2,25 @@
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
+use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures::future::{Ready, ready};
+use futures::FutureExt;
+use futures::future::{FusedFuture, Ready, ready};
 use libp2p::Stream;
 use libp2p::core::upgrade::{InboundUpgrade, OutboundUpgrade, UpgradeInfo};
 use libp2p::swarm::handler::{
     ConnectionEvent, ConnectionHandler, DialUpgradeError, FullyNegotiatedInbound, FullyNegotiatedOutbound,
+    ProtocolsChange,
 };
 use libp2p::swarm::{ConnectionHandlerEvent, StreamUpgradeError, SubstreamProtocol};
+use paxoskv_links::runtime::Sleep;
+
+use super::connection::Facts;
+use super::succession::{Legacy, Owner};
 
 /// Replaces libp2p's limit for negotiating a stream, so that late replies count. A handshake has a shorter limit, which
 /// follows the connection's round trip.
@@ -27,6 +33,8 @@ pub enum Framing {
     Plain,
     /// A part of a link that moves from circuit to circuit.
     Spliced,
+    /// The same for a link that also survives the loss of a circuit.
+    Resumable,
 }
 
 /// Its protocol ID.
@@ -35,6 +43,7 @@ impl AsRef<str> for Framing {
         match self {
             Self::Plain => "/paxoskv/1",
             Self::Spliced => "/paxoskv/spliced/1",
+            Self::Resumable => "/paxoskv/spliced/2",
         }
     }
 }
@@ -44,7 +53,7 @@ impl AsRef<str> for Framing {
 pub struct Framings(&'static [Framing]);
 
 impl Framings {
-    const ALL: Self = Self(&[Framing::Spliced, Framing::Plain]);
+    const ALL: Self = Self(&[Framing::Resumable, Framing::Spliced, Framing::Plain]);
 }
 
 impl UpgradeInfo for Framings {
@@ -89,36 +98,73 @@ impl Open {
         Self { framings: if is_limited { Framings::ALL } else { Framings(&[Framing::Plain]) }, timeout }
     }
 
-    pub(super) fn continuation(timeout: Duration) -> Self {
-        Self { framings: Framings(&[Framing::Spliced]), timeout }
+    pub(super) fn continuation(framing: Framing, timeout: Duration) -> Self {
+        let only: &[Framing] =
+            if framing == Framing::Resumable { &[Framing::Resumable] } else { &[Framing::Spliced] };
+        Self { framings: Framings(only), timeout }
     }
+}
+
+/// An event from the behaviour to a handler.
+#[derive(Debug)]
+pub enum ToHandler {
+    Open(Open),
+    /// Answers [`FromHandler::Orphaned`].
+    Adopt(Owner),
 }
 
 /// An event from a handler to the behaviour.
 #[derive(Debug)]
 pub enum FromHandler {
-    Opened { stream: Stream, framing: Framing, dialed: bool },
+    Opened {
+        stream: Stream,
+        framing: Framing,
+        dialed: bool,
+    },
     Unsupported,
     Failed(String),
+    /// Another behaviour, such as identify, has learned that the peer has the protocol.
+    Supported,
+    /// The handler's behaviour has been dropped, so the receiver is its successor.
+    Orphaned(Facts, Arc<Legacy>),
 }
 
-/// One connection's handler. It does not keep the connection alive, but an open stream does.
-#[derive(Debug)]
+/// One connection's handler. An open stream keeps the connection alive.
 pub struct Handler {
-    /// Set once the node has stopped, after which the swarm no longer speaks the protocol.
-    is_stopped: Arc<AtomicBool>,
+    owner: Owner,
+    facts: Facts,
     open: Option<Open>,
+    /// Until then the connection is kept for the peer's first stream, because the swarm's idle timeout may be zero.
+    grace: Option<Pin<Box<Sleep>>>,
+    /// Whether the peer's protocols have been reported. Later reports name only the changes.
+    knows_protocols: bool,
     events: VecDeque<FromHandler>,
 }
 
 impl Handler {
-    pub(super) fn new(is_stopped: Arc<AtomicBool>, open: Option<Open>) -> Self {
-        Self { is_stopped, open, events: VecDeque::new() }
+    pub(super) fn new(owner: Owner, facts: Facts, open: Option<Open>, grace: Option<Sleep>) -> Self {
+        Self {
+            owner,
+            facts,
+            open,
+            grace: grace.map(Box::pin),
+            knows_protocols: false,
+            events: VecDeque::new(),
+        }
+    }
+
+    fn protocols_added(&mut self, is_ours_among_them: bool) {
+        let is_first = !std::mem::replace(&mut self.knows_protocols, true);
+        if is_ours_among_them {
+            self.events.push_back(FromHandler::Supported);
+        } else if is_first {
+            self.grace = None;
+        }
     }
 }
 
 impl ConnectionHandler for Handler {
-    type FromBehaviour = Open;
+    type FromBehaviour = ToHandler;
     type ToBehaviour = FromHandler;
     type InboundProtocol = Framings;
     type OutboundProtocol = Framings;
@@ -126,15 +172,28 @@ impl ConnectionHandler for Handler {
     type OutboundOpenInfo = ();
 
     fn listen_protocol(&self) -> SubstreamProtocol<Framings> {
-        let framings = if self.is_stopped.load(Relaxed) { Framings(&[]) } else { Framings::ALL };
+        let framings = if self.owner.is_stopped.load(Relaxed) { Framings(&[]) } else { Framings::ALL };
         SubstreamProtocol::new(framings, ()).with_timeout(NEGOTIATION_CEILING)
     }
 
-    fn on_behaviour_event(&mut self, open: Open) {
-        self.open = Some(open);
+    fn connection_keep_alive(&self) -> bool {
+        self.grace.is_some()
     }
 
-    fn poll(&mut self, _: &mut Context<'_>) -> Poll<ConnectionHandlerEvent<Framings, (), FromHandler>> {
+    fn on_behaviour_event(&mut self, event: ToHandler) {
+        match event {
+            ToHandler::Open(open) => self.open = Some(open),
+            ToHandler::Adopt(owner) => self.owner = owner,
+        }
+    }
+
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ConnectionHandlerEvent<Framings, (), FromHandler>> {
+        self.grace.take_if(|grace| grace.poll_unpin(cx).is_ready());
+        if !self.owner.dropped.is_terminated()
+            && let Poll::Ready(Ok(legacy)) = self.owner.dropped.poll_unpin(cx)
+        {
+            self.events.push_back(FromHandler::Orphaned(self.facts.clone(), legacy));
+        }
         if let Some(event) = self.events.pop_front() {
             return Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(event));
         }
@@ -145,7 +204,10 @@ impl ConnectionHandler for Handler {
     }
 
     fn on_connection_event(&mut self, event: ConnectionEvent<'_, Framings, Framings>) {
-        self.events.push_back(match event {
+        let event = match event {
+            ConnectionEvent::RemoteProtocolsChange(ProtocolsChange::Added(mut added)) => {
+                return self.protocols_added(added.any(|added| added.as_ref() == Framing::Plain.as_ref()));
+            }
             ConnectionEvent::FullyNegotiatedInbound(FullyNegotiatedInbound {
                 protocol: (stream, framing),
                 ..
@@ -163,6 +225,8 @@ impl ConnectionHandler for Handler {
                 StreamUpgradeError::Apply(never) => match never {},
             },
             _ => return,
-        });
+        };
+        self.grace = None;
+        self.events.push_back(event);
     }
 }

@@ -11,14 +11,14 @@ use libp2p::{Multiaddr, PeerId, Stream, TransportError};
 use paxoskv_links::Failure;
 use paxoskv_links::runtime::Instant;
 
-use super::handler::{Framing, FromHandler, Handler, Open};
-use super::link;
+use super::connection::{Connection, Facts, Incoming};
+use super::handler::{Framing, FromHandler, Handler, Open, ToHandler};
 use super::opened::Opened;
-use super::report::{Link, StreamEnd};
-use super::stream::Lifetime;
-use super::{Behaviour, Connection, Event, Incoming};
+use super::report::{Circuit, Link, StreamEnd};
+use super::succession::Legacy;
+use super::{Behaviour, Event, link};
 use crate::peers::Admission;
-use crate::schedule::{DialFailure, Outcome, Path};
+use crate::schedule::{DialFailure, Outcome, Path, Schedule};
 use crate::timeouts;
 
 /// The most handshakes that a peer can have in progress before it has proven the secret.
@@ -45,8 +45,8 @@ impl NetworkBehaviour for Behaviour {
         local: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<Handler, ConnectionDenied> {
-        self.established(id, peer, remote, Path::of(local));
-        Ok(Handler::new(Arc::clone(&self.hub.is_stopped), None))
+        let facts = self.established(id, peer, remote, Path::of(local));
+        Ok(self.handler(facts, None))
     }
 
     fn handle_pending_outbound_connection(
@@ -69,9 +69,9 @@ impl NetworkBehaviour for Behaviour {
         _: PortUse,
     ) -> Result<Handler, ConnectionDenied> {
         let path = Path::of(address);
-        self.established(id, peer, address, path);
-        let first = if self.circuits.is_awaited(id) {
-            self.connections.get(&id).map(|connection| Open::continuation(connection.allowed))
+        let facts = self.established(id, peer, address, path);
+        let first = if let Some(framing) = self.circuits.awaited(id) {
+            Some(Open::continuation(framing, facts.allowed))
         } else {
             // In hole punching both sides dial, and one takes the listener's role.
             let opens = role == Endpoint::Dialer
@@ -79,14 +79,21 @@ impl NetworkBehaviour for Behaviour {
                 && self.tell(|schedule, now| schedule.connected(now, id, peer, path));
             self.opening(id).filter(|_| opens)
         };
-        Ok(Handler::new(Arc::clone(&self.hub.is_stopped), first))
+        Ok(self.handler(facts, first))
     }
 
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
-        if self.hub.role.hears_only_members || !matches!(event, FromSwarm::NewExternalAddrCandidate(_)) {
+        if self.hub.role.owns_swarm || !matches!(event, FromSwarm::NewExternalAddrCandidate(_)) {
             self.hub.advertised().record(&event);
         }
+        let has_book_changed = !self.hub.role.owns_swarm && self.book.on_swarm_event(&event);
         match event {
+            FromSwarm::NewExternalAddrOfPeer(new) if has_book_changed => {
+                self.tell(|schedule, now| schedule.book_changed(now, new.peer_id));
+            }
+            FromSwarm::ConnectionEstablished(new) if new.endpoint.is_relayed() => {
+                self.close_spare_circuits(new.peer_id);
+            }
             FromSwarm::ConnectionClosed(closed) => {
                 self.forget(closed.connection_id, Some(closed.peer_id));
                 if closed.remaining_established == 0 {
@@ -104,22 +111,25 @@ impl NetworkBehaviour for Behaviour {
     }
 
     fn on_connection_handler_event(&mut self, peer: PeerId, connection: ConnectionId, event: FromHandler) {
-        let Some(path) = self.connections.get(&connection).map(|known| known.path) else { return };
-        let link = |dialed| Link { peer, connection, path, dialed };
+        let path = self.connections.get(&connection).map(|known| known.facts.path);
+        let link = |dialed| Some(Link { peer, connection, path: path?, dialed });
         let end = match event {
+            FromHandler::Orphaned(facts, legacy) => return self.adopt(connection, facts, &legacy),
+            FromHandler::Supported => return self.supported(connection),
             FromHandler::Opened { stream, framing, dialed } => {
-                return self.opened(link(dialed), stream, framing);
+                return link(dialed).map_or((), |link| self.opened(link, stream, framing));
             }
             FromHandler::Unsupported => StreamEnd::Unsupported,
             FromHandler::Failed(reason) => StreamEnd::NoLink(Failure::Broken(reason)),
         };
-        match self.circuits.take_reply(connection) {
-            Some(_) => self.emit(Event::Released { peer, connection }),
-            None => self.ended(link(true), &end),
+        if self.circuits.take_reply(connection).is_some() {
+            self.retire(peer, connection);
+        } else if let Some(link) = link(true) {
+            self.ended(link, &end);
         }
     }
 
-    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<Event, Open>> {
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<Event, ToHandler>> {
         loop {
             if let Some(action) = self.actions.pop_front() {
                 return Poll::Ready(action);
@@ -132,25 +142,58 @@ impl NetworkBehaviour for Behaviour {
 }
 
 impl Behaviour {
-    fn established(&mut self, id: ConnectionId, peer: PeerId, remote: &Multiaddr, path: Path) {
+    fn established(&mut self, id: ConnectionId, peer: PeerId, remote: &Multiaddr, path: Path) -> Facts {
         let took = self.pending.remove(&id).map(|started| started.elapsed()).unwrap_or_default();
         let allowed = timeouts::to_authenticate(&self.hub.links.settings, took);
         // Outbound addresses end with the peer ID; inbound ones do not.
         let remote = remote.iter().take_while(|part| *part != Protocol::P2p(peer)).collect();
-        let new = Connection {
-            peer,
-            remote,
-            path,
-            since: Instant::now(),
-            allowed,
-            incoming: Incoming::None,
-            lifetime: Lifetime::new(),
+        let is_own = self.own_dials.remove(&id);
+        let facts = Facts { peer, remote, path, since: Instant::now(), allowed, is_own };
+        self.connections.insert(id, Connection::new(facts.clone(), self.hub.peers.state(peer)));
+        facts
+    }
+
+    fn handler(&self, facts: Facts, first: Option<Open>) -> Handler {
+        // The transport's own swarm has an idle timeout that is long enough.
+        let waits = first.is_none() && !self.hub.role.owns_swarm && !self.hub.links.is_leaving();
+        let grace = waits.then(|| self.runtime.sleep(facts.allowed));
+        Handler::new(self.succession.owner.clone(), facts, first, grace)
+    }
+
+    /// Takes over a connection of this behaviour's predecessor. The peer may have given up on it, so this side opens a
+    /// link whichever side has dialled.
+    fn adopt(&mut self, id: ConnectionId, facts: Facts, legacy: &Legacy) {
+        self.inherit(legacy);
+        let state = self.hub.peers.state(facts.peer);
+        self.connections.insert(id, Connection::new(facts, state));
+        self.notify(id, ToHandler::Adopt(self.succession.owner.clone()));
+        self.try_again(id);
+    }
+
+    /// The peer has the protocol, which it may have declined before.
+    pub(super) fn supported(&mut self, id: ConnectionId) {
+        if self.connections.get_mut(&id).is_some_and(|known| std::mem::take(&mut known.was_declined)) {
+            self.try_again(id);
+        }
+    }
+
+    /// Treats a connection as one that has just been dialled.
+    fn try_again(&mut self, id: ConnectionId) {
+        let Some(&Facts { peer, path, .. }) = self.connections.get(&id).map(|known| &known.facts) else {
+            return;
         };
-        self.connections.insert(id, new);
+        let opens = |schedule: &mut Schedule, now| {
+            schedule.abandon(id, peer);
+            schedule.connected(now, id, peer, path)
+        };
+        if !self.hub.links.is_leaving() && self.tell(opens) {
+            self.open_link(id);
+        }
     }
 
     fn forget(&mut self, id: ConnectionId, peer: Option<PeerId>) {
         self.pending.remove(&id);
+        self.own_dials.remove(&id);
         self.circuits.take_reply(id);
         if let (Some(_), Some(peer)) = (self.connections.remove(&id), peer) {
             self.tell(|schedule, now| schedule.closed(now, id, peer));
@@ -160,9 +203,10 @@ impl Behaviour {
     fn opened(&mut self, link: Link, stream: Stream, framing: Framing) {
         let Some(connection) = self.connections.get(&link.connection) else { return };
         let stream = connection.lifetime.bind(stream);
-        let (remote, since, allowed) = (connection.remote.clone(), connection.since, connection.allowed);
+        let Facts { remote, since, allowed, .. } = connection.facts.clone();
         if let Some(reply) = link.dialed.then(|| self.circuits.take_reply(link.connection)).flatten() {
-            return drop(reply.send((link.connection, stream)));
+            let lease = Some(self.hub.lease(link.peer, link.connection));
+            return drop(reply.send(Circuit { stream, lease }));
         }
         // Dropping a stream resets it.
         if self.hub.links.is_leaving() || !link.dialed && !self.admit(link.connection, link.peer) {
@@ -176,12 +220,13 @@ impl Behaviour {
     /// Returns whether a peer may start a handshake on a connection.
     fn admit(&mut self, id: ConnectionId, peer: PeerId) -> bool {
         let handshakes = || self.connections.values().filter(|known| known.incoming == Incoming::Handshake);
-        let is_member = self.schedule.link_to(&peer).is_some()
-            || self.hub.peers.state(peer).admission() == Admission::Member;
+        let Some(connection) = self.connections.get(&id) else { return false };
+        let is_member = connection.state.admission() == Admission::Member
+            || self.schedule.link_to(&peer).is_some()
+            || self.schedule.trusted().any(|trusted| trusted == Some(peer));
         let has_room = handshakes().count() < self.hub.links.settings.max_handshakes
-            && handshakes().filter(|known| known.peer == peer).count() < HANDSHAKES_PER_PEER;
-        let is_free = (is_member || has_room)
-            && self.connections.get(&id).is_some_and(|known| known.incoming == Incoming::None);
+            && handshakes().filter(|known| known.facts.peer == peer).count() < HANDSHAKES_PER_PEER;
+        let is_free = (is_member || has_room) && connection.incoming == Incoming::None;
         if is_free {
             self.set_incoming(id, Incoming::Handshake);
         }
@@ -191,7 +236,14 @@ impl Behaviour {
     fn dial_failed(&mut self, id: ConnectionId, error: &DialError) {
         // The swarm does not dial its own listen addresses, and reports `NoAddresses` instead.
         let is_itself = matches!(error, DialError::LocalPeerId { .. } | DialError::NoAddresses);
-        let why = if is_itself { DialFailure::Itself } else { DialFailure::Unreachable };
+        let why = match error {
+            _ if is_itself => DialFailure::Itself,
+            // Without a secret, only the peer ID identifies a member.
+            DialError::WrongPeerId { obtained, .. } if self.hub.role.secret.is_some() => {
+                DialFailure::Other(*obtained)
+            }
+            _ => DialFailure::Unreachable,
+        };
         let Some(failed) = self.tell(|schedule, now| schedule.dial_failed(now, id, why)) else { return };
         let reason = match error {
             DialError::LocalPeerId { address } if failed.is_first => {

@@ -1,16 +1,16 @@
 //! The state that the transport's handle, the behaviour and the links' tasks share.
 
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use libp2p::PeerId;
+use libp2p::swarm::ConnectionId;
 use paxoskv_core::transport::CloseReason;
 use paxoskv_links::inbox::Events;
 use paxoskv_links::{LinkSettings, Secret};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use super::advertised::Advertised;
-use super::report::Report;
+use super::report::{Lease, Report};
 use super::splices::Splices;
 use crate::peers::Peers;
 use crate::schedule::Path;
@@ -20,6 +20,17 @@ use crate::schedule::Path;
 pub(super) struct About {
     pub(super) peer: PeerId,
     pub(super) path: Path,
+    /// Whether this side has opened it.
+    pub(super) dialed: bool,
+}
+
+/// Why a node in an application's swarm cannot work.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Fault {
+    /// The behaviour has been dropped, usually with its swarm.
+    Dropped,
+    /// No peer has accepted the node yet, and one that the application has dialled has refused it for this reason.
+    Refused(String),
 }
 
 /// The transport's link table.
@@ -31,8 +42,9 @@ pub(crate) struct Role {
     pub(crate) secret: Option<Secret>,
     /// Whether it announces addresses through the members that it has dialled.
     pub(crate) waits_at_relays: bool,
-    /// Whether only members and chosen relays can report this node's address. It then announces what they observe.
-    pub(crate) hears_only_members: bool,
+    /// Whether the swarm is the transport's own. Only members and chosen relays can then report this node's address, so
+    /// it announces what they observe.
+    pub(crate) owns_swarm: bool,
 }
 
 pub(super) struct Hub {
@@ -41,8 +53,7 @@ pub(super) struct Hub {
     pub(super) peers: Peers,
     pub(super) links: Arc<Links>,
     pub(super) splices: Splices,
-    /// Set once the transport has been dropped.
-    pub(super) is_stopped: Arc<AtomicBool>,
+    pub(super) fault: watch::Sender<Option<Fault>>,
     /// Bounded in practice: each stream sends a few reports, and streams are limited.
     reports: mpsc::UnboundedSender<Report>,
     advertised: Mutex<Advertised>,
@@ -63,7 +74,7 @@ impl Hub {
             peers,
             links: Arc::new(links),
             splices: Splices::default(),
-            is_stopped: Arc::default(),
+            fault: watch::Sender::new(None),
             reports,
             advertised: Mutex::default(),
         };
@@ -73,6 +84,10 @@ impl Hub {
     pub(super) fn report(&self, report: Report) {
         // If the swarm is gone, so are its connections.
         let _ = self.reports.send(report);
+    }
+
+    pub(super) fn lease(&self, peer: PeerId, connection: ConnectionId) -> Lease {
+        Lease { peer, connection, reports: self.reports.clone() }
     }
 
     /// Closes the relayed links to a peer in favour of a direct one, and waits until they are down. Otherwise the core

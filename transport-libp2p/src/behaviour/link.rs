@@ -18,7 +18,7 @@ use super::report::{Link, Report, StreamEnd};
 use super::splice;
 use super::stream::Stream;
 use crate::frames::Frames;
-use crate::proofs::{Proving, Side};
+use crate::proofs::{Proving, Side, naming};
 use crate::schedule::Path;
 
 /// The size of the write buffer that batches small frames, in bytes.
@@ -67,10 +67,12 @@ async fn establish(
     let broken = |error: &dyn std::fmt::Display| Failure::Broken(error.to_string());
     let mut stream: Box<dyn Bytes> = match opened.framing {
         Framing::Plain => Box::new(stream),
-        Framing::Spliced => match splice::start(hub, opened, stream).await.map_err(|error| broken(&error))? {
-            Some(spliced) => Box::new(spliced),
-            None => return Ok(None),
-        },
+        Framing::Spliced | Framing::Resumable => {
+            match splice::start(hub, opened, stream).await.map_err(|error| broken(&error))? {
+                Some(spliced) => Box::new(spliced),
+                None => return Ok(None),
+            }
+        }
     };
     let (secret, cluster) = (hub.role.secret.as_ref(), hub.role.cluster.as_deref());
     let proven = || {
@@ -80,6 +82,7 @@ async fn establish(
     let proofs = Proving::Prefaces(Side { secret, cluster, peers: (hub.me, peer), proven });
     let handshake = Handshake::new(dialed, secret.is_some(), cluster.is_some(), proofs)
         .map_err(|error| broken(&error))?;
+    let handshake = if hub.role.owns_swarm { handshake } else { handshake.extended(&naming(hub.me)) };
     let patience = hub.links.settings.flush_timeout;
     let established = shake_hands(&mut Frames::new(&mut stream, MAX_MESSAGE), handshake, patience).await?;
     Ok(Some((stream, established)))
@@ -95,7 +98,7 @@ async fn transfer(
     if path == Path::Direct {
         hub.replace_relayed(peer).await;
     }
-    let Some(open) = hub.links.enter(established.connection, About { peer, path }) else {
+    let Some(open) = hub.links.enter(established.connection, About { peer, path, dialed }) else {
         return LinkEnd::TooMany;
     };
     if hub.role.waits_at_relays && dialed && path == Path::Direct {
@@ -111,7 +114,7 @@ async fn transfer(
 }
 
 async fn warn_if_limited(opened: &Opened) -> LinkEnd {
-    if opened.framing == Framing::Spliced {
+    if opened.framing != Framing::Plain {
         sleep_until(Instant::now() + PUNCHING).await;
         tracing::warn!(
             peer = %opened.link.peer,

@@ -4,26 +4,37 @@
 //! |---|---|
 //! | `transport` | The handle that the core polls |
 //! | `hub` | The state that the handle, the behaviour and the links' tasks share |
-//! | `hooks` | The calls from the swarm |
-//! | `handler`, `stream` | Open, accept and end the streams of one connection |
+//! | `hooks`, `requests`, `outcomes` | The calls from the swarm, the node and the links' tasks |
+//! | `connection`, `handler`, `stream` | One connection, and how its streams open and end |
 //! | `link`, `opened`, `report` | A link's task, its input, and its reports to the behaviour |
-//! | `advertised` | This node's addresses |
-//! | `circuits`, `splice`, `splices` | Links through relays that limit each circuit |
+//! | `advertised`, `review` | This node's addresses, and the seats' peer IDs |
+//! | `circuits`, `splice`, `splices`, `chunks`, `backlog` | Links through relays that limit each circuit |
+//! | `refusal`, `watchdog` | Faults in an application's swarm |
+//! | `succession` | Replacing the behaviour in a running swarm |
 
 mod advertised;
+mod backlog;
+mod chunks;
 mod circuits;
+mod connection;
 mod handler;
 mod hooks;
 mod hub;
 mod link;
 mod opened;
+mod outcomes;
+mod refusal;
 mod report;
+mod requests;
+mod review;
 mod splice;
 mod splices;
 mod stream;
+mod succession;
 mod transport;
+mod watchdog;
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -33,26 +44,34 @@ use std::time::Duration;
 
 use libp2p::multiaddr::Protocol;
 use libp2p::swarm::dial_opts::{DialOpts, PeerCondition};
-use libp2p::swarm::{ConnectionId, NotifyHandler, ToSwarm};
+use libp2p::swarm::{ConnectionId, NotifyHandler, PeerAddresses, ToSwarm};
 use libp2p::{Multiaddr, PeerId, relay};
-use paxoskv_core::transport::Event as CoreEvent;
+use paxoskv_core::Seat;
 use paxoskv_links::runtime::{Instant, Runtime, Sleep};
 use paxoskv_links::{LinkSettings, Secret};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
+use tracing::Instrument;
 
-use crate::config::{Libp2pConfig, SetupError};
+use crate::error::SetupError;
 use crate::peers::Peers;
-use crate::schedule::{Failed, Origin, Outcome, Path, Pauses, Schedule};
+use crate::schedule::{Pauses, Schedule};
+use crate::timeouts::STRANGER_PAUSE;
 use circuits::Circuits;
-#[cfg(not(target_family = "wasm"))]
+#[cfg(all(feature = "swarm", not(target_family = "wasm")))]
 pub(crate) use circuits::MEMBER_CIRCUIT;
+use connection::{Connection, Incoming};
+#[cfg(feature = "swarm")]
 pub(crate) use handler::NEGOTIATION_CEILING;
-use handler::Open;
+use handler::{Open, ToHandler};
+#[cfg(feature = "swarm")]
 pub(crate) use hooks::describe;
+pub use hub::Fault;
 use hub::Hub;
 pub(crate) use hub::Role;
-use report::{Report, StreamEnd};
-use stream::Lifetime;
+use refusal::Refusal;
+use report::Report;
+use review::Reviewed;
+use succession::{Legacy, Succession};
 pub use transport::Libp2pTransport;
 use transport::Request;
 
@@ -99,7 +118,8 @@ pub enum Event {
         /// A human-readable reason.
         reason: String,
     },
-    /// A connection's link or handshake is over. The behaviour needs it no more, but leaves it open.
+    /// A connection's link or handshake is over. The behaviour needs it no more. It closes it only if it has dialled it
+    /// itself, and the link broke.
     Released {
         /// The peer.
         peer: PeerId,
@@ -113,19 +133,38 @@ pub enum Event {
         /// The connection, which stays open.
         connection: ConnectionId,
     },
+    /// A peer holds a seat (a voting member's slot), so an application should exempt it from its connection limits.
+    ///
+    /// The peer need not be connected yet. This node's own seat is not reported.
+    Seated {
+        /// The seat.
+        seat: Seat,
+        /// Its holder.
+        peer: PeerId,
+    },
+    /// A peer no longer holds a seat, or has a new peer ID. A holder that is merely down stays seated.
+    ///
+    /// It precedes the [`Seated`](Self::Seated) of the same change.
+    Unseated {
+        /// The seat.
+        seat: Seat,
+        /// Its former holder.
+        peer: PeerId,
+    },
 }
 
 /// Links a PaxosKV node to the members among a swarm's peers.
 ///
-/// Put it into the application's `#[derive(NetworkBehaviour)]`, and keep polling the swarm. `docs/start/libp2p.md` has a
-/// whole program.
+/// Put it into the application's `#[derive(NetworkBehaviour)]`, and keep polling the swarm. Never await a call in the
+/// swarm's loop, because the reply may need the swarm. `docs/start/libp2p.md` has a whole program.
 ///
 /// * It opens a stream on each connection that the swarm has dialled, and both sides prove the secret. A peer that lacks
-///   the protocol is not asked again.
-/// * It also dials the seats, whose addresses it learns from members. A seat announces the swarm's listen addresses
-///   and its confirmed external addresses.
-/// * It never closes or denies a connection. If a link's connection closes, the link moves to another. A peer's sessions
-///   end after the session grace if none is left.
+///   the protocol is not asked again, unless identify reports that it has it.
+/// * It also dials the seats, at the addresses that they announce, and then at those in the swarm's address book. A seat
+///   announces the swarm's listen addresses and its confirmed external addresses.
+/// * It never denies a connection. It closes only those that it has dialled itself: used circuits of a relay, and
+///   connections whose link broke. If a link's connection closes, the link moves to another. A peer's sessions end
+///   after the session grace if none is left.
 ///
 /// A swarm can have one such behaviour.
 ///
@@ -162,30 +201,24 @@ pub struct Behaviour {
     timer: Option<Pin<Box<Sleep>>>,
     /// When each connection that is not established yet was started.
     pending: HashMap<ConnectionId, Instant>,
+    /// Those among them that the behaviour has dialled.
+    own_dials: HashSet<ConnectionId>,
     connections: HashMap<ConnectionId, Connection>,
     circuits: Circuits,
-    actions: VecDeque<ToSwarm<Event, Open>>,
+    /// The addresses that the application and the other behaviours have reported.
+    book: PeerAddresses,
+    reviewed: Reviewed,
+    refusal: Refusal,
+    succession: Succession,
+    actions: VecDeque<ToSwarm<Event, ToHandler>>,
 }
 
-/// An established connection, direct or relayed.
-struct Connection {
-    peer: PeerId,
-    /// The remote address, without the peer ID.
-    remote: Multiaddr,
-    path: Path,
-    since: Instant,
-    /// The time allowed for a handshake.
-    allowed: Duration,
-    incoming: Incoming,
-    lifetime: Lifetime,
-}
-
-/// The stream that the peer has opened on a connection. It may have one at a time.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Incoming {
-    None,
-    Handshake,
-    Link,
+impl Drop for Behaviour {
+    fn drop(&mut self) {
+        self.hub.fault.send_replace(Some(Fault::Dropped));
+        let legacy = self.legacy();
+        self.succession.bequeath(legacy);
+    }
 }
 
 impl fmt::Debug for Behaviour {
@@ -202,8 +235,11 @@ impl Behaviour {
     /// Returns an error if called outside a Tokio runtime.
     pub fn new(peer: PeerId, config: BehaviourConfig) -> Result<(Self, Libp2pTransport), SetupError> {
         let BehaviourConfig { cluster, secret, link } = config;
-        let role = Role { cluster, secret: Some(secret), waits_at_relays: false, hears_only_members: false };
-        Self::with(peer, role, link, Libp2pConfig::UNAUTHENTICATED_PAUSE, Peers::default())
+        let role = Role { cluster, secret: Some(secret), waits_at_relays: false, owns_swarm: false };
+        let (mut behaviour, transport) = Self::with(peer, role, link, STRANGER_PAUSE, Peers::default())?;
+        behaviour.schedule.use_address_book();
+        behaviour.runtime.spawn(watchdog::run(Arc::clone(&behaviour.hub)).in_current_span());
+        Ok((behaviour, transport))
     }
 
     pub(crate) fn with(
@@ -229,8 +265,13 @@ impl Behaviour {
             is_stale: false,
             timer: None,
             pending: HashMap::new(),
+            own_dials: HashSet::new(),
             connections: HashMap::new(),
             circuits: Circuits::default(),
+            book: PeerAddresses::default(),
+            reviewed: Reviewed::default(),
+            refusal: Refusal::default(),
+            succession: Succession::new(),
             actions: VecDeque::new(),
         };
         Ok((behaviour, transport))
@@ -242,6 +283,33 @@ impl Behaviour {
     /// allow 2 minutes and 128 KiB.
     pub fn on_relay_event(&mut self, event: &relay::client::Event) {
         self.circuits.record(event);
+    }
+
+    /// Puts a new node's behaviour in the place of this one, in a running swarm.
+    ///
+    /// The new node links on the swarm's present connections, and announces its addresses. An assignment does the same,
+    /// but loses those addresses if the swarm has no connection at that moment.
+    pub fn replace(&mut self, mut successor: Self) {
+        successor.inherit(&self.legacy());
+        *self = successor;
+    }
+
+    /// For `paxoskv`; not a stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn faults(&self) -> watch::Receiver<Option<Fault>> {
+        self.hub.fault.subscribe()
+    }
+
+    fn legacy(&self) -> Legacy {
+        Legacy { advertised: self.hub.advertised().clone(), limits: self.circuits.limits.clone() }
+    }
+
+    fn inherit(&mut self, legacy: &Legacy) {
+        if !std::mem::replace(&mut self.succession.has_inherited, true) {
+            self.hub.advertised().inherit(&legacy.advertised);
+            self.circuits.limits.extend(&legacy.limits);
+        }
     }
 
     pub(crate) fn schedule(&self) -> &Schedule {
@@ -271,12 +339,9 @@ impl Behaviour {
             return true;
         }
         match self.requests.poll_recv(cx) {
-            Poll::Ready(Some(Request::Dial(addresses))) => self.tell(|schedule, now| {
-                addresses.into_iter().for_each(|address| schedule.add(now, address, Origin::Trusted));
-            }),
-            Poll::Ready(Some(Request::Redial)) => self.tell(Schedule::redial),
+            Poll::Ready(Some(request)) => self.handle_request(request),
             Poll::Ready(None) => {
-                self.hub.is_stopped.store(true, Relaxed);
+                self.succession.owner.is_stopped.store(true, Relaxed);
                 return false;
             }
             Poll::Pending => return false,
@@ -295,103 +360,60 @@ impl Behaviour {
             return false;
         }
         let now = self.started.elapsed();
-        for (peer_id, id) in self.schedule.take_openings(now) {
-            let (handler, event) = (NotifyHandler::One(id), self.opening(id));
-            self.actions.extend(event.map(|event| ToSwarm::NotifyHandler { peer_id, handler, event }));
-        }
+        self.schedule.take_openings(now).into_iter().for_each(|(_, id)| self.open_link(id));
         self.schedule.dial(now, &mut |peer, way| {
-            let opts = dial_options(peer, way.clone());
+            let opts = dial_options(peer, way, &mut self.book);
             let id = opts.connection_id();
+            self.own_dials.insert(id);
             self.actions.push_back(ToSwarm::Dial { opts });
             id
         });
-        self.timer =
-            self.schedule.next_due().map(|due| Box::pin(self.runtime.sleep(due.saturating_sub(now))));
+        self.report_refusal(now);
+        let due = self.schedule.next_due().into_iter().chain(self.refusal.due()).min();
+        self.timer = due.map(|due| Box::pin(self.runtime.sleep(due.saturating_sub(now))));
         true
     }
 
     fn opening(&self, id: ConnectionId) -> Option<Open> {
-        let connection = self.connections.get(&id)?;
-        Some(Open::link(self.circuits.limit_of(&connection.remote).is_some(), connection.allowed))
+        let facts = &self.connections.get(&id)?.facts;
+        Some(Open::link(self.circuits.limit_of(&facts.remote).is_some(), facts.allowed))
+    }
+
+    fn open_link(&mut self, id: ConnectionId) {
+        if let Some(open) = self.opening(id) {
+            self.notify(id, ToHandler::Open(open));
+        }
+    }
+
+    fn notify(&mut self, id: ConnectionId, event: ToHandler) {
+        if let Some(peer_id) = self.connections.get(&id).map(|known| known.facts.peer) {
+            self.actions.push_back(ToSwarm::NotifyHandler {
+                peer_id,
+                handler: NotifyHandler::One(id),
+                event,
+            });
+        }
     }
 
     fn set_incoming(&mut self, id: ConnectionId, incoming: Incoming) {
         self.connections.entry(id).and_modify(|connection| connection.incoming = incoming);
     }
-
-    fn handle_report(&mut self, report: Report) {
-        match report {
-            Report::Proven { peer } => self.emit(Event::Authenticated { peer }),
-            Report::Up(link) => {
-                if !link.dialed {
-                    self.set_incoming(link.connection, Incoming::Link);
-                }
-                self.tell(|schedule, _| schedule.link_up(link.connection, link.peer, link.path));
-                self.emit(Event::Linked { peer: link.peer, connection: link.connection });
-            }
-            Report::Ended(link, end) => self.ended(link, &end),
-            Report::Spliced { connection } => self.set_incoming(connection, Incoming::None),
-            Report::Retired { peer, connection } => self.emit(Event::Released { peer, connection }),
-            Report::NeedsCircuit { peer, way, reply } => {
-                let opts = dial_options(Some(peer), way);
-                self.circuits.await_stream(opts.connection_id(), reply);
-                self.actions.push_back(ToSwarm::Dial { opts });
-            }
-        }
-    }
-
-    fn ended(&mut self, report::Link { peer, connection, path, dialed }: report::Link, end: &StreamEnd) {
-        if !dialed {
-            self.set_incoming(connection, Incoming::None);
-        }
-        if let Some(lasted) = end.lasted() {
-            self.tell(|schedule, _| schedule.link_down(peer, path, lasted));
-            self.emit(Event::Unlinked { peer, reason: end.reason() });
-        }
-        let outcome = end.outcome();
-        let failed = self.tell(|schedule, now| schedule.ended(now, connection, peer, outcome));
-        if dialed && !matches!(end, StreamEnd::Link { .. }) {
-            self.report_failure(failed, outcome, end.reason());
-        }
-        match outcome {
-            // The other link may need the connection for a relay.
-            Outcome::Duplicate => {}
-            Outcome::Unsupported => self.emit(Event::Unsupported { peer, connection }),
-            _ => self.emit(Event::Released { peer, connection }),
-        }
-    }
-
-    fn report_failure(&self, Failed { address, origin, is_first }: Failed, outcome: Outcome, reason: String) {
-        let (refused, is_trusted) = (outcome == Outcome::Refused, origin == Origin::Trusted);
-        match outcome {
-            Outcome::Refused if is_first => tracing::warn!(address, reason, "refused"),
-            Outcome::Unsupported if is_first && is_trusted => {
-                tracing::warn!(
-                    address,
-                    "{reason}; if it is a circuit relay, configure it as one (--libp2p-relay)"
-                );
-            }
-            _ => tracing::debug!(address, reason, refused, "unreachable"),
-        }
-        if is_trusted {
-            // If the queue is full, the next attempt reports the failure again.
-            self.hub.links.try_notify(CoreEvent::Unreachable { address, reason, refused });
-        }
-    }
 }
 
-fn dial_options(peer: Option<PeerId>, way: Multiaddr) -> DialOpts {
+/// An empty `way` stands for the peer's addresses in `book`, and those that other behaviours have.
+fn dial_options(peer: Option<PeerId>, way: &Multiaddr, book: &mut PeerAddresses) -> DialOpts {
     // From the listen port, two nodes that dial each other over TCP would get one connection with two dialling ends. A
     // pending dial would also keep hole punching from using that port.
     let is_tcp = way.iter().any(|part| matches!(part, Protocol::Tcp(_)));
-    match peer {
-        Some(peer) => {
-            let options = DialOpts::peer_id(peer).condition(PeerCondition::Always).addresses(vec![way]);
-            if is_tcp { options.allocate_new_port() } else { options }.build()
-        }
-        None => {
-            let options = DialOpts::unknown_peer_id().address(way);
-            if is_tcp { options.allocate_new_port() } else { options }.build()
-        }
+    let Some(peer) = peer else {
+        let options = DialOpts::unknown_peer_id().address(way.clone());
+        return if is_tcp { options.allocate_new_port() } else { options }.build();
+    };
+    let options = DialOpts::peer_id(peer).condition(PeerCondition::Always);
+    if way.is_empty() {
+        let options = options.addresses(book.get(&peer).collect()).extend_addresses_through_behaviour();
+        return options.allocate_new_port().build();
     }
+    let options = options.addresses(vec![way.clone()]);
+    if is_tcp { options.allocate_new_port() } else { options }.build()
 }

@@ -6,8 +6,9 @@ use libp2p::swarm::ConnectionId;
 use libp2p::{Multiaddr, PeerId};
 use paxoskv_core::transport::CloseReason;
 use paxoskv_links::{Failure, LinkEnd, Redial};
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
+use super::handler::Framing;
 use super::stream::Stream;
 use crate::schedule::{Outcome, Path};
 
@@ -22,8 +23,29 @@ pub(super) struct Link {
     pub(super) dialed: bool,
 }
 
+/// A link's use of a circuit that this side has dialled. Dropping it retires the circuit.
+#[derive(Debug)]
+pub(super) struct Lease {
+    pub(super) peer: PeerId,
+    pub(super) connection: ConnectionId,
+    pub(super) reports: mpsc::UnboundedSender<Report>,
+}
+
+impl Drop for Lease {
+    fn drop(&mut self) {
+        let _ = self.reports.send(Report::Retired { peer: self.peer, connection: self.connection });
+    }
+}
+
+/// One of a spliced link's streams.
+#[derive(Debug)]
+pub(super) struct Circuit {
+    pub(super) stream: Stream,
+    pub(super) lease: Option<Lease>,
+}
+
 /// Receives a stream on a new circuit. It is dropped if there will be none.
-pub(super) type StreamReply = oneshot::Sender<(ConnectionId, Stream)>;
+pub(super) type StreamReply = oneshot::Sender<Circuit>;
 
 /// A change in the state of a link's task.
 #[derive(Debug)]
@@ -38,17 +60,20 @@ pub(super) enum Report {
     NeedsCircuit {
         peer: PeerId,
         way: Multiaddr,
+        framing: Framing,
         reply: StreamReply,
     },
     /// The incoming stream on this connection continues a link.
     Spliced {
         connection: ConnectionId,
     },
-    /// Both sides have left this circuit.
+    /// A link has no more use for this circuit.
     Retired {
         peer: PeerId,
         connection: ConnectionId,
     },
+    /// Is answered when the swarm is polled.
+    Probe(oneshot::Sender<()>),
 }
 
 /// How a stream ended.

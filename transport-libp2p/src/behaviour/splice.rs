@@ -4,7 +4,7 @@
 //! no disconnection, and a frame can be larger than a circuit. The handshake runs once, inside the spliced bytes. Later
 //! streams are accepted only from the same peer ID.
 //!
-//! The opener starts each `/paxoskv/spliced/1` stream with a header. Integers are big-endian.
+//! The opener starts each stream with a header. Integers are big-endian.
 //!
 //! | Bytes | Field |
 //! |---|---|
@@ -14,33 +14,41 @@
 //!
 //! Both sides then send chunks: a two-byte length and that many bytes. Length 0 means that the sender continues on the
 //! next stream. A side moves there once it has both sent and received that.
+//!
+//! That is all of `/paxoskv/spliced/1`. But the swarm's other protocols use up a circuit too, by an amount that no
+//! behaviour can see, so a relay may end it early. With `/paxoskv/spliced/2`, the link then continues on a new one:
+//!
+//! * Each side starts every later stream with eight bytes: how many of the link's chunks it has received. The other
+//!   side sends the rest again.
+//! * Length 65,535 ends the link, which the mere end of a stream does not.
 
 use std::future::pending;
 use std::io;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use futures::channel::{mpsc, oneshot};
-use futures::future::{Either, select};
+use futures::future::{maybe_done, select};
 use futures::stream::IntoAsyncRead;
-use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, SinkExt, StreamExt, TryStreamExt};
+use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, StreamExt, TryStreamExt};
 use libp2p::{Multiaddr, PeerId};
-use paxoskv_links::runtime::{Instant, sleep_until, spawn};
+use paxoskv_links::runtime::{Instant, sleep_until, spawn, timeout};
 use tokio::sync::Notify;
 
+use super::chunks::{CHUNK, Chunks, OVERHEAD, Stop};
+use super::handler::Framing;
 use super::hub::Hub;
 use super::opened::Opened;
-use super::report::Report;
-use super::splices::{Circuit, Id};
+use super::report::{Circuit, Report};
+use super::splices::Id;
 use super::stream::Stream;
 
-/// The most bytes in a chunk.
-const CHUNK: usize = 2 << 10;
-
-/// The most that libp2p's encryption and multiplexing add to a chunk, in bytes.
-const OVERHEAD: usize = 64;
+/// How many circuits in a row may fail once a link has none. Its peer may be gone, and relays limit their rate.
+const ATTEMPTS: u32 = 3;
 
 /// The lowest budget. It allows for the two chunks after which the next circuit is dialled, and two more.
 const MIN_BUDGET: u32 = 4 * (CHUNK + OVERHEAD) as u32;
@@ -125,7 +133,10 @@ struct Pump {
     peer: PeerId,
     /// The header of the later streams.
     header: Header,
+    framing: Framing,
     source: Source,
+    /// How long the link waits for a stream after losing one.
+    allowed: Duration,
 }
 
 /// Starts to splice a stream. Returns `None` if it continues a link, which has then taken it over.
@@ -135,6 +146,7 @@ pub(super) async fn start(
     mut stream: Stream,
 ) -> io::Result<Option<Spliced>> {
     let (peer, connection) = (opened.link.peer, opened.link.connection);
+    let lease = opened.link.dialed.then(|| hub.lease(peer, connection));
     let (header, source) = if opened.link.dialed {
         // A quarter of the time and of the bytes is left for the handover, and for other protocols.
         let budget = u32::try_from(opened.limit.bytes / 8 * 3).unwrap_or(u32::MAX).max(MIN_BUDGET);
@@ -146,7 +158,7 @@ pub(super) async fn start(
     } else {
         let header = Header::read(&mut stream).await?;
         if header.is_later {
-            let is_taken = hub.splices.pass_on(peer, header.id, (connection, stream));
+            let is_taken = hub.splices.pass_on(peer, header.id, Circuit { stream, lease });
             return if is_taken { Ok(None) } else { Err(io::ErrorKind::NotConnected.into()) };
         }
         let streams = hub.splices.add(peer, header.id);
@@ -155,122 +167,77 @@ pub(super) async fn start(
     let ((to_link, incoming), (outgoing, from_link)) = (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
     let (alive, dropped) = oneshot::channel();
     let patience = hub.links.settings.flush_timeout;
-    let pump = Pump { hub: Arc::clone(hub), peer, header: Header { is_later: true, ..header }, source };
+    let Opened { framing, allowed, .. } = *opened;
+    let chunks = Chunks::new(to_link, from_link, header.budget as usize, framing == Framing::Resumable);
+    let header = Header { is_later: true, ..header };
+    let pump = Pump { hub: Arc::clone(hub), peer, header, framing, source, allowed };
     spawn(async move {
         let abandoned = async {
             let _ = dropped.await;
             sleep_until(Instant::now() + patience).await;
         };
-        select(pin!(pump.run((connection, stream), to_link, from_link)), pin!(abandoned)).await;
+        select(pin!(pump.run(Circuit { stream, lease }, chunks)), pin!(abandoned)).await;
     });
     Ok(Some(Spliced { incoming: incoming.into_async_read(), outgoing, _alive: alive }))
 }
 
 impl Pump {
-    /// Runs until either side ends the link, or a stream fails.
-    async fn run(
-        mut self,
-        mut current: Circuit,
-        mut to_link: mpsc::Sender<io::Result<Vec<u8>>>,
-        mut from_link: mpsc::Receiver<Vec<u8>>,
-    ) -> io::Result<()> {
-        let (hub, peer, budget) = (Arc::clone(&self.hub), self.peer, self.header.budget as usize);
-        let mut previous = None;
+    /// Runs until either side ends the link, or it has no stream left.
+    async fn run(mut self, mut current: Circuit, mut chunks: Chunks) -> Option<()> {
+        let (is_resumable, allowed) = (self.framing == Framing::Resumable, self.allowed);
+        let (mut previous, mut resumed, mut failures) = (None, Ok(()), 0);
         loop {
-            let (reader, writer) = current.1.split();
+            let (is_needed, is_lost) = (Notify::new(), AtomicBool::new(false));
+            let mut next = pin!(maybe_done(self.next(&is_needed, &is_lost)));
+            let Circuit { stream, mut lease } = current;
             // Closing a connection discards what the peer has not read. It has read all once it uses the next one.
-            let retire =
-                || previous.take().map(|connection| hub.report(Report::Retired { peer, connection }));
-            let half_used = Notify::new();
-            let next = {
-                let reading = pin!(read(reader, &mut to_link, (budget, &half_used), retire));
-                let writing =
-                    pin!(write(writer, &mut from_link, (budget, &half_used), self.next(&half_used)));
-                match select(reading, writing).await {
-                    Either::Left((read, writing)) => read.map(|()| writing)?.await?,
-                    Either::Right((next, reading)) => reading.await.and(next)?,
-                }
+            drop(previous.take_if(|_| is_resumable));
+            let stop = match resumed {
+                Ok(()) => chunks.carry(stream, next.as_mut(), &is_needed, || previous = None).await,
+                Err(stop) => stop,
             };
-            let Some(next) = next else { return Ok(()) };
-            previous = Some(current.0).filter(|_| matches!(self.source, Source::Dial { .. }));
-            current = next;
+            match stop {
+                Stop::Moved => {}
+                Stop::Lost if is_resumable && failures < ATTEMPTS => {
+                    lease = None;
+                    is_lost.store(true, Relaxed);
+                    is_needed.notify_one();
+                    timeout(allowed, next.as_mut()).await.ok()?;
+                }
+                Stop::Lost | Stop::Ended => return None,
+            }
+            (previous, current) = (lease, next.take_output()??);
+            resumed = chunks.resume(&mut current.stream).await;
+            failures = if resumed.is_ok() { 0 } else { failures + 1 };
         }
     }
 
-    /// Resolves to the next stream, once it is needed.
-    async fn next(&mut self, half_used: &Notify) -> Circuit {
+    /// Resolves to the next stream, once it is needed. It gives up only if the current one `is_lost`.
+    async fn next(&mut self, is_needed: &Notify, is_lost: &AtomicBool) -> Option<Circuit> {
         let (way, lifetime, since) = match &mut self.source {
             Source::Dial { way, lifetime, since } => (way, *lifetime, since),
             Source::Accept(streams) => match streams.next().await {
-                Some(next) => return next,
+                Some(next) => return Some(next),
                 None => return pending().await,
             },
         };
-        select(pin!(half_used.notified()), pin!(sleep_until(*since + lifetime))).await;
-        let mut failures = 0;
+        select(pin!(is_needed.notified()), pin!(sleep_until(*since + lifetime))).await;
+        let (peer, framing, mut failures) = (self.peer, self.framing, 0_u32);
         loop {
-            let (reply, stream) = tokio::sync::oneshot::channel();
+            let (reply, circuit) = tokio::sync::oneshot::channel();
             *since = Instant::now();
-            self.hub.report(Report::NeedsCircuit { peer: self.peer, way: way.clone(), reply });
-            if let Ok((connection, mut stream)) = stream.await
-                && self.header.write(&mut stream).await.is_ok()
+            self.hub.report(Report::NeedsCircuit { peer, way: way.clone(), framing, reply });
+            if let Ok(mut circuit) = circuit.await
+                && self.header.write(&mut circuit.stream).await.is_ok()
             {
-                return (connection, stream);
+                return Some(circuit);
             }
-            sleep_until(Instant::now() + self.hub.links.settings.backoff(failures)).await;
+            let pause = self.hub.links.settings.backoff(failures);
             failures = failures.saturating_add(1);
-        }
-    }
-}
-
-/// Passes chunks to the link until the peer moves on. The stream's end is an error.
-async fn read<R>(
-    mut reader: impl AsyncRead + Unpin,
-    to_link: &mut mpsc::Sender<io::Result<Vec<u8>>>,
-    (budget, half_used): (usize, &Notify),
-    mut on_chunk: impl FnMut() -> R,
-) -> io::Result<()> {
-    let mut used = 0_usize;
-    loop {
-        let mut length = [0; 2];
-        reader.read_exact(&mut length).await?;
-        on_chunk();
-        let mut chunk = vec![0; u16::from_be_bytes(length).into()];
-        if chunk.is_empty() {
-            return Ok(());
-        }
-        reader.read_exact(&mut chunk).await?;
-        used = used.saturating_add(chunk.len() + OVERHEAD);
-        if used >= budget / 2 {
-            half_used.notify_one();
-        }
-        to_link.send(Ok(chunk)).await.map_err(|_| io::ErrorKind::BrokenPipe)?;
-    }
-}
-
-/// Sends the link's chunks, within the budget, until the `next` stream is there. Returns `None` if the link ends first.
-async fn write(
-    mut writer: impl AsyncWrite + Unpin,
-    from_link: &mut mpsc::Receiver<Vec<u8>>,
-    (budget, half_used): (usize, &Notify),
-    next: impl Future<Output = Circuit>,
-) -> io::Result<Option<Circuit>> {
-    let (mut next, mut used) = (pin!(next), 0);
-    loop {
-        let chunk = tokio::select! {
-            biased;
-            next = &mut next => {
-                writer.write_all(&[0; 2]).await?;
-                return writer.close().await.map(|()| Some(next));
+            if failures >= ATTEMPTS && is_lost.load(Relaxed) {
+                return None;
             }
-            chunk = from_link.next(), if budget - used >= CHUNK + OVERHEAD => chunk,
-        };
-        let Some(chunk) = chunk else { return writer.close().await.map(|()| None) };
-        writer.write_all(&[&(chunk.len() as u16).to_be_bytes()[..], &chunk].concat()).await?;
-        writer.flush().await?;
-        used += chunk.len() + OVERHEAD;
-        if used >= budget / 2 {
-            half_used.notify_one();
+            sleep_until(Instant::now() + pause).await;
         }
     }
 }

@@ -5,13 +5,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use futures::channel::mpsc;
 use libp2p::PeerId;
-use libp2p::swarm::ConnectionId;
 
-use super::stream::Stream;
+use super::report::Circuit;
 
 /// A link's random ID.
 pub(super) type Id = [u8; 16];
-pub(super) type Circuit = (ConnectionId, Stream);
 
 /// See the [module](self).
 #[derive(Default)]

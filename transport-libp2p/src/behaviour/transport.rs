@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use libp2p::{Multiaddr, PeerId};
-use paxoskv_core::transport::{CloseReason, Event, LinkId, Transport};
+use paxoskv_core::transport::{CloseReason, Event, LinkId, Overview, Transport};
 use paxoskv_links::Port;
 use paxoskv_links::inbox::Events;
 use paxoskv_links::outstanding::Outstanding;
@@ -13,6 +13,7 @@ use paxoskv_links::runtime::Runtime;
 use tokio::sync::mpsc;
 
 use super::hub::{About, Hub};
+use super::review::Review;
 use crate::address::Address;
 use crate::schedule::Path;
 
@@ -24,6 +25,7 @@ pub(super) enum Request {
     Dial(Vec<Address>),
     /// End the backoff of the known addresses.
     Redial,
+    Review(Review),
 }
 
 /// A transport that dials and accepts libp2p links, in a swarm of its own or through a [`Behaviour`](super::Behaviour).
@@ -67,12 +69,15 @@ impl Libp2pTransport {
     pub fn outstanding(&self) -> Arc<Outstanding> {
         self.port.outstanding()
     }
+
+    fn texts(&self, ways: Vec<Multiaddr>) -> Vec<String> {
+        ways.into_iter().map(|way| Address { peer: Some(self.hub.me), way }.to_string()).collect()
+    }
 }
 
 impl Transport for Libp2pTransport {
     fn addresses(&self) -> Vec<String> {
-        let all = self.hub.advertised().all().into_iter();
-        all.map(|way| Address { peer: Some(self.hub.me), way }.to_string()).collect()
+        self.texts(self.hub.advertised().all())
     }
 
     fn dial(&mut self, addresses: &[String]) {
@@ -95,6 +100,12 @@ impl Transport for Libp2pTransport {
 
     fn is_relayed(&self, link: LinkId) -> bool {
         !self.hub.links.find(|about| about.path == Path::Direct).contains(&link)
+    }
+
+    fn review(&mut self, node: &mut dyn Overview) {
+        node.withdraw(&self.texts(self.hub.advertised().take_expired()));
+        // If the queue is full, the next review makes up for this one.
+        let _ = self.requests.try_send(Request::Review(Review::of(node, &self.hub.links)));
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

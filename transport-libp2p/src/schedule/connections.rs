@@ -34,6 +34,8 @@ struct Peer {
     /// The path of each link, whichever side has opened it.
     links: Vec<Path>,
     connections: Vec<Connection>,
+    /// Whether this node needs no link to it.
+    is_resting: bool,
 }
 
 /// See the [module](self).
@@ -47,7 +49,7 @@ impl Peer {
             self.connections.iter().filter(|other| other.state == State::Opening && !other.is_suspect);
         let best = opening.map(|other| other.path).chain(self.links.iter().copied()).max();
         match connection.state {
-            State::Idle(due) if best < Some(connection.path) => Some(due),
+            State::Idle(due) if best < Some(connection.path) && !self.is_resting => Some(due),
             _ => None,
         }
     }
@@ -73,9 +75,31 @@ impl Connections {
 
     /// The best path for which no dial is needed, because it has a link or a connection that seems to work.
     pub(super) fn covered(&self, peer: &PeerId) -> Option<Path> {
-        let Peer { links, connections } = self.0.get(peer)?;
+        let Peer { links, connections, .. } = self.0.get(peer)?;
         let usable = connections.iter().filter(|connection| !connection.is_suspect);
         usable.map(|connection| connection.path).chain(links.iter().copied()).max()
+    }
+
+    pub(super) fn is_idle(&self, id: ConnectionId, peer: &PeerId) -> bool {
+        let mut connections = self.0.get(peer).into_iter().flat_map(|peer| &peer.connections);
+        connections.any(|connection| connection.id == id && matches!(connection.state, State::Idle(_)))
+    }
+
+    pub(super) fn rest(&mut self, peer: PeerId) {
+        self.0.entry(peer).and_modify(|peer| peer.is_resting = true);
+    }
+
+    pub(super) fn resting(&self) -> Vec<PeerId> {
+        self.0.iter().filter(|(_, peer)| peer.is_resting).map(|(id, _)| *id).collect()
+    }
+
+    pub(super) fn wake<'a>(&mut self, now: Duration, peers: impl Iterator<Item = &'a PeerId>) {
+        for peer in peers {
+            let Some(peer) = self.0.get_mut(peer).filter(|peer| peer.is_resting) else { continue };
+            peer.is_resting = false;
+            let idle = peer.connections.iter_mut().filter(|own| matches!(own.state, State::Idle(_)));
+            idle.for_each(|connection| connection.state = State::Idle(now));
+        }
     }
 
     /// Returns whether to open a link on the new connection now.
@@ -151,7 +175,7 @@ impl Connections {
         origin: Option<Origin>,
         pauses: &mut Pauses,
     ) -> bool {
-        // The protocols of a connection do not change, and a stranger is to be left alone.
+        // A stranger is left alone, until it reports that it has the protocol.
         if outcome == Outcome::Unsupported && origin != Some(Origin::Trusted) {
             return self.remove(id, peer);
         }

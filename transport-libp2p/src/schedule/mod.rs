@@ -35,6 +35,8 @@ const RECHECK: Duration = Duration::from_secs(20);
 /// Where an address comes from. A higher one is more trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Origin {
+    /// It is empty, and stands for whatever the application's address book has.
+    Book,
     /// It leads through one of this node's relays.
     Relay,
     /// The local network, on which any machine can announce one.
@@ -84,8 +86,43 @@ impl Schedule {
         Self { targets: Targets::new(me, limit), connections: Connections::default(), pauses }
     }
 
+    /// Makes the application's address book the fallback for each node that is added from now on.
+    pub(crate) fn use_address_book(&mut self) {
+        self.targets.uses_book = true;
+    }
+
+    /// Adds an address that the user has given, or that was discovered.
     pub(crate) fn add(&mut self, now: Duration, address: Address, origin: Origin) {
-        self.targets.add(now, address, origin);
+        if origin == Origin::Trusted {
+            self.connections.wake(now, address.peer.iter());
+        }
+        self.targets.add(now, address, origin, false);
+    }
+
+    /// Adds an address that a seat has announced.
+    pub(crate) fn announce(&mut self, now: Duration, address: Address) {
+        self.connections.wake(now, address.peer.iter());
+        self.targets.add(now, address, Origin::Trusted, true);
+    }
+
+    /// Removes the announced addresses of a peer ID that no seat has any more.
+    pub(crate) fn forget(&mut self, peer: PeerId) {
+        self.targets.forget(peer);
+    }
+
+    /// Ends the backoff of the address book, which has a new address of this peer.
+    pub(crate) fn book_changed(&mut self, now: Duration, peer: PeerId) {
+        self.targets.book_changed(now, peer);
+    }
+
+    /// Opens no more links to a peer on its present connections, until [`wake_all`](Self::wake_all).
+    pub(crate) fn rest(&mut self, peer: PeerId) {
+        self.connections.rest(peer);
+    }
+
+    pub(crate) fn wake_all(&mut self, now: Duration) {
+        let resting = self.connections.resting();
+        self.connections.wake(now, resting.iter());
     }
 
     /// Removes an address that only the local network has announced.
@@ -183,6 +220,16 @@ impl Schedule {
     /// The best link to a peer.
     pub(crate) fn link_to(&self, peer: &PeerId) -> Option<Path> {
         self.connections.link_to(peer)
+    }
+
+    /// Whether this side could open a link on a connection, and has none there.
+    pub(crate) fn is_idle(&self, id: ConnectionId, peer: &PeerId) -> bool {
+        self.connections.is_idle(id, peer)
+    }
+
+    /// The peer ID, if known, of each node that the user or a member has named.
+    pub(crate) fn trusted(&self) -> impl Iterator<Item = Option<PeerId>> {
+        self.targets.trusted()
     }
 
     /// The targets with a direct link, each with one of its addresses.

@@ -2,7 +2,10 @@
 //!
 //! Each address is dialled on its own, so one that is silent, or leads to another node, holds up no other. The one that
 //! worked last goes first, and is never evicted. Relays are tried once a direct address has failed, and the direct ones
-//! go on being tried while the link is relayed.
+//! go on being tried while the link is relayed. The application's address book is tried once any address has failed.
+//!
+//! A seat may restart with a new peer ID and know nobody. So if an announced address of an unlinked node leads to
+//! another peer, that one is dialled too, ever more rarely. The handshake shows whether it is a member.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,11 +28,16 @@ const STAGGER: Duration = Duration::from_millis(50);
 /// The longest time between dials through a relay that is no member. Such relays limit the rate of circuits.
 const FOREIGN_RETRY: Duration = Duration::from_secs(60);
 
+/// The longest time between dials of a peer that has taken over an announced address.
+const SUCCESSOR_RETRY: Duration = Duration::from_secs(600);
+
 /// Why a dial has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DialFailure {
     /// The address currently leads to this node.
     Itself,
+    /// It leads to this peer, which could prove that it is a member.
+    Other(PeerId),
     Unreachable,
 }
 
@@ -70,6 +78,10 @@ struct Route {
     way: Multiaddr,
     path: Path,
     origin: Origin,
+    /// Whether the user has given it, and whether a seat has announced it.
+    is_given: bool,
+    is_announced: bool,
+    successor: Option<Successor>,
     /// When it was last added, counted in additions.
     named: u64,
     /// Whether it is the direct address that worked last.
@@ -78,6 +90,15 @@ struct Route {
     due: Duration,
     /// Consecutive failed dials.
     failures: u32,
+}
+
+/// Another peer at a route's address.
+#[derive(Clone, Copy)]
+struct Successor {
+    peer: PeerId,
+    dials: u32,
+    /// It is not dialled again before this time.
+    due: Duration,
 }
 
 struct Target {
@@ -107,20 +128,39 @@ pub(super) struct Targets {
     /// Each relay, and its address up to `/p2p-circuit`.
     relays: Vec<(PeerId, Multiaddr)>,
     count: u64,
+    pub(super) uses_book: bool,
+    /// The successors to dial now.
+    successors: Vec<(PeerId, Multiaddr)>,
 }
 
 impl Route {
     fn new(way: Multiaddr, origin: Origin, named: u64, due: Duration) -> Self {
         Self {
-            path: Path::of(&way),
+            // The book may name relays.
+            path: if origin == Origin::Book { Path::Relayed } else { Path::of(&way) },
             way,
             origin,
+            is_given: false,
+            is_announced: false,
+            successor: None,
             named,
             has_worked: false,
             attempt: Attempt::None,
             due,
             failures: 0,
         }
+    }
+
+    /// Returns whether to dial `peer`, which has just answered at this address.
+    fn try_successor(&mut self, now: Duration, peer: PeerId, pauses: &mut Pauses) -> bool {
+        let known = self.successor.filter(|known| known.peer == peer);
+        let Successor { dials, due, .. } = known.unwrap_or(Successor { peer, dials: 0, due: now });
+        let is_due = self.is_announced && self.path == Path::Direct && due <= now;
+        if is_due {
+            let due = now + pauses.doubled(dials, SUCCESSOR_RETRY);
+            self.successor = Some(Successor { peer, dials: dials.saturating_add(1), due });
+        }
+        is_due
     }
 
     /// Whether it leads through a relay that is no member.
@@ -144,6 +184,10 @@ impl Target {
     fn need(&self, key: &Key, route: &Route, connections: &Connections) -> Option<Need> {
         let has_direct = || self.routes.iter().any(|route| route.path == Path::Direct);
         match (route.path, self.covered(connections)) {
+            (_, covered) if route.origin == Origin::Book => {
+                let has_failed = |other: &Route| other.origin > Origin::Book && other.failures > 0;
+                (covered.is_none() && self.routes.iter().any(has_failed)).then_some(Need::Link)
+            }
             (Path::Relayed, None) => (self.needs_relay || !has_direct()).then_some(Need::Link),
             (Path::Direct, None | Some(Path::Relayed)) => Some(Need::Link),
             (Path::Relayed, Some(Path::Relayed)) => {
@@ -221,10 +265,19 @@ impl Target {
 
 impl Targets {
     pub(super) fn new(me: PeerId, limit: usize) -> Self {
-        Self { me, limit, targets: BTreeMap::new(), relays: Vec::new(), count: 0 }
+        Self {
+            me,
+            limit,
+            targets: BTreeMap::new(),
+            relays: Vec::new(),
+            count: 0,
+            uses_book: false,
+            successors: Vec::new(),
+        }
     }
 
-    pub(super) fn add(&mut self, now: Duration, Address { peer, way }: Address, origin: Origin) {
+    pub(super) fn add(&mut self, now: Duration, address: Address, origin: Origin, is_announced: bool) {
+        let Address { peer, way } = address;
         let key = peer.map_or_else(|| Key::Way(way.clone()), Key::Peer);
         if peer == Some(self.me) || !self.targets.contains_key(&key) && !self.make_room() {
             return tracing::debug!(%way, "not dialling: it is this node, or the address limit is reached");
@@ -241,7 +294,15 @@ impl Targets {
             failures: 0,
             failed_links: 0,
         });
-        target.add(now, way, origin, self.count);
+        let is_new = target.routes.is_empty();
+        target.add(now, way.clone(), origin, self.count);
+        if let Some(route) = target.routes.iter_mut().find(|route| route.way == way) {
+            route.is_announced |= is_announced;
+            route.is_given |= !is_announced && origin == Origin::Trusted;
+        }
+        if is_new && self.uses_book && peer.is_some() {
+            target.routes.push(Route::new(Multiaddr::empty(), Origin::Book, 0, now));
+        }
         target.use_relays(&key, now, &self.relays);
     }
 
@@ -262,9 +323,29 @@ impl Targets {
         let Some(key) = peer.map(Key::Peer) else { return };
         let Some(target) = self.targets.get_mut(&key) else { return };
         target.routes.retain(|route| route.origin != Origin::Discovered || route.way != *way);
-        if target.routes.iter().all(|route| route.origin == Origin::Relay) {
+        if target.routes.iter().all(|route| route.origin <= Origin::Relay) {
             self.targets.remove(&key);
         }
+    }
+
+    pub(super) fn forget(&mut self, peer: PeerId) {
+        let Some(target) = self.targets.get_mut(&Key::Peer(peer)) else { return };
+        target.routes.retain_mut(|route| !std::mem::take(&mut route.is_announced) || route.is_given);
+        match target.routes.iter().map(|route| route.origin).max().filter(|origin| *origin > Origin::Relay) {
+            Some(origin) => target.origin = origin,
+            None => drop(self.targets.remove(&Key::Peer(peer))),
+        }
+    }
+
+    pub(super) fn book_changed(&mut self, now: Duration, peer: PeerId) {
+        let routes = self.targets.get_mut(&Key::Peer(peer)).into_iter().flat_map(|target| &mut target.routes);
+        routes
+            .filter(|route| route.origin == Origin::Book)
+            .for_each(|route| (route.due, route.failures) = (now, 0));
+    }
+
+    pub(super) fn trusted(&self) -> impl Iterator<Item = Option<PeerId>> {
+        self.targets.values().filter(|target| target.origin == Origin::Trusted).map(|target| target.peer)
     }
 
     pub(super) fn set_relays(&mut self, now: Duration, relays: Vec<(PeerId, Multiaddr)>) {
@@ -325,6 +406,12 @@ impl Targets {
         dial: &mut dyn FnMut(Option<PeerId>, &Multiaddr) -> ConnectionId,
     ) {
         self.targets.values_mut().for_each(|target| target.follow(now, target.covered(connections)));
+        for (peer, way) in self.successors.drain(..) {
+            // A peer that has announced itself meanwhile is dialled as a target.
+            if self.targets.get(&Key::Peer(peer)).is_none_or(|target| target.origin < Origin::Trusted) {
+                dial(Some(peer), &way);
+            }
+        }
         let due = self.dials(connections).into_iter().filter(|(due, ..)| *due <= now);
         let mut due: Vec<_> = due.map(|(due, key, index)| (due, key.clone(), index)).collect();
         due.sort();
@@ -354,6 +441,14 @@ impl Targets {
         connections: &Connections,
         pauses: &mut Pauses,
     ) -> Option<Failed> {
+        if let DialFailure::Other(peer) = why
+            && let Some((_, target, index)) = self.find(Attempt::Dialling(id))
+            && target.covered(connections).or(connections.covered(&peer)).is_none()
+            && target.routes[index].try_successor(now, peer, pauses)
+        {
+            let way = target.routes[index].way.clone();
+            self.successors.push((peer, way));
+        }
         let (key, target, index) = self.find(Attempt::Dialling(id))?;
         let covered = target.covered(connections);
         let is_itself = why == DialFailure::Itself && key.peer().is_none();
@@ -366,6 +461,9 @@ impl Targets {
         };
         (route.attempt, route.due) = (Attempt::None, now + pause);
         route.failures = route.failures.saturating_add(1);
+        if route.origin == Origin::Book {
+            return None;
+        }
         if is_itself {
             let is_first = route.failures == 1 && target.failures == 0;
             return Some(Failed { is_first, ..target.failed(key, &target.routes[index]) });
@@ -424,6 +522,7 @@ impl Targets {
         let targets = self.targets.iter().filter(|(_, target)| target.peer == Some(peer));
         let routes =
             targets.flat_map(|(key, target)| target.routes.iter().map(move |route| (key, target, route)));
+        let routes = routes.filter(|(_, _, route)| route.origin != Origin::Book);
         let best = routes.max_by_key(|(_, target, route)| {
             (target.origin, route.attempt == Attempt::Connected(id), route.has_worked)
         });

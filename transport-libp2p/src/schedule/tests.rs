@@ -119,7 +119,8 @@ impl World {
                     continue;
                 }
                 End::Itself => Some(DialFailure::Itself),
-                End::Peer(_) | End::Rejected | End::Silent => Some(DialFailure::Unreachable),
+                End::Peer(other) => Some(DialFailure::Other(other)),
+                End::Rejected | End::Silent => Some(DialFailure::Unreachable),
             };
             match failure {
                 Some(why) => self.reported.extend(self.schedule.dial_failed(self.now, id, why)),
@@ -348,4 +349,44 @@ fn a_stranger_without_the_protocol_is_asked_once() {
     assert!(world.schedule.connected(world.now, id, peer, Path::Direct));
     world.schedule.ended(world.now, id, peer, Outcome::Unsupported);
     assert_eq!(world.schedule.next_due(), None);
+}
+
+#[test]
+fn only_an_announced_address_is_followed_to_a_new_peer_id() {
+    for is_announced in [false, true] {
+        let (mut world, successor) = (World::new(0, 256), PeerId::random());
+        let address = Address { peer: Some(PeerId::random()), way: way(0) };
+        match is_announced {
+            true => world.schedule.announce(world.now, address),
+            false => world.schedule.add(world.now, address, Origin::Trusted),
+        }
+        world.network.insert(way(0), End::Peer(successor));
+        world.pass(seconds(1));
+        assert_eq!(world.schedule.link_to(&successor).is_some(), is_announced);
+    }
+}
+
+#[test]
+fn forgetting_a_peer_keeps_only_the_users_addresses() {
+    let (mut world, peers) = (World::new(0, 256), [PeerId::random(), PeerId::random()]);
+    world.schedule.use_address_book();
+    world.announce(Some(peers[0]), way(0), Origin::Trusted);
+    for (peer, n) in [(peers[0], 0), (peers[0], 1), (peers[1], 2)] {
+        world.schedule.announce(world.now, Address { peer: Some(peer), way: way(n) });
+    }
+    peers.into_iter().for_each(|peer| world.schedule.forget(peer));
+    world.pass(seconds(1));
+    assert_eq!(world.dialled, [way(0)]);
+    assert_eq!(world.schedule.trusted().collect::<Vec<_>>(), [Some(peers[0])]);
+}
+
+#[test]
+fn a_resting_peer_gets_a_link_only_when_woken() {
+    let (mut world, peer, id) = (World::new(0, 256), PeerId::random(), ConnectionId::new_unchecked(0));
+    assert!(world.schedule.connected(world.now, id, peer, Path::Direct));
+    world.schedule.rest(peer);
+    world.schedule.ended(world.now, id, peer, Outcome::Refused);
+    assert_eq!(world.schedule.next_due(), None);
+    world.schedule.wake_all(world.now);
+    assert_eq!(world.schedule.take_openings(world.now), [(peer, id)]);
 }

@@ -8,7 +8,8 @@ use libp2p::{Multiaddr, Swarm, SwarmBuilder, Transport, identify, ping, relay, y
 use super::events::DriverEvent;
 use super::socket::WebSockets;
 use crate::behaviour::Behaviour;
-use crate::config::{Libp2pConfig, SetupError};
+use crate::config::Libp2pConfig;
+use crate::error::SetupError;
 use crate::members::Members;
 use crate::peers::Peers;
 use crate::timeouts;

@@ -198,7 +198,7 @@ impl Driver {
                     self.review_relays();
                 }
             }
-            Event::Unlinked { .. } => {}
+            Event::Unlinked { .. } | Event::Seated { .. } | Event::Unseated { .. } => {}
             Event::Released { peer, connection } => self.release(peer, connection),
             Event::Unsupported { peer, connection } => {
                 let is_relay = self.relays.is_configured(peer) || self.schedule().relies_on(peer);

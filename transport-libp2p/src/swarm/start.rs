@@ -10,7 +10,8 @@ use paxoskv_links::runtime::{spawn, timeout};
 use super::driver::Driver;
 use super::platform::{check_free, swarm};
 use crate::behaviour::{Behaviour, Libp2pTransport, Role, describe};
-use crate::config::{Libp2pConfig, Reachability, SetupError};
+use crate::config::{Libp2pConfig, Reachability};
+use crate::error::SetupError;
 use crate::peers::Peers;
 
 /// How long start-up waits for the listeners to report their addresses.
@@ -53,7 +54,7 @@ fn boxed(
 
 async fn start(config: Libp2pConfig, reachability: Reachability) -> Result<Libp2pTransport, SetupError> {
     let (peers, Libp2pConfig { cluster, secret, link, .. }) = (Peers::default(), config.clone());
-    let role = Role { cluster, secret, waits_at_relays: config.wait_at_relays, hears_only_members: true };
+    let role = Role { cluster, secret, waits_at_relays: config.wait_at_relays, owns_swarm: true };
     let (me, pause) = (config.identity.peer_id(), config.unauthenticated_pause);
     let (behaviour, transport) = Behaviour::with(me, role, link, pause, peers.clone())?;
     let listen = config.listeners()?;

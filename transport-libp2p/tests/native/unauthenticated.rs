@@ -118,7 +118,7 @@ async fn idle_connections_give_way_to_a_member() {
 }
 
 /// Speaks on the stream of links what it likes.
-mod raw {
+pub mod raw {
     use super::*;
     use libp2p::StreamProtocol;
     use libp2p::core::upgrade::ReadyUpgrade;
