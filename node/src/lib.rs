@@ -70,6 +70,7 @@
 //! |---|---|---|
 //! | `ws` | The WebSocket transport and [`native`], with ring for TLS | yes |
 //! | `libp2p` | The libp2p transport | yes |
+//! | `libp2p-behaviour` | Only [`start_in_swarm`](NativeBuilder::start_in_swarm), for your own swarm | with `libp2p` |
 //! | `quic` | QUIC for the libp2p transport | yes |
 //! | `disk` | Durable storage in a directory | yes |
 //! | `redb` | Conversion of the redb stores of earlier releases | yes |
@@ -83,9 +84,9 @@ mod deprecated;
 #[cfg(feature = "_http")]
 mod http;
 pub mod json;
-#[cfg(any(feature = "_ws", feature = "disk"))]
+#[cfg(any(feature = "_native", feature = "disk"))]
 mod limits;
-#[cfg(feature = "_ws")]
+#[cfg(feature = "_native")]
 mod native;
 #[cfg(feature = "_http")]
 pub mod pass;
@@ -100,7 +101,9 @@ pub use deprecated::root::*;
 #[cfg(feature = "libp2p")]
 pub use native::FIRST_LIBP2P_PORT;
 #[cfg(feature = "_ws")]
-pub use native::{FIRST_PORT, NativeBuilder, NativeNode, StartError, data_folder, loopback_seats, native};
+pub use native::{FIRST_PORT, loopback_seats};
+#[cfg(feature = "_native")]
+pub use native::{NativeBuilder, NativeNode, StartError, data_folder, native};
 pub use paxoskv_core::{
     Backup, Bucket, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, ClusterId, Counters,
     CreateBucket, DropBucket, Effect, Entry, Epoch, Erase, ErasePrefix, EraseReport, Erasure, Error, Expiry,
@@ -112,9 +115,9 @@ pub use paxoskv_core::{
     Usage, Value, WallClock, Watch, WatchMap, WatchPrefix, Watched, WithQuorum, codec, memory, recipes,
     replica::Contents, transport,
 };
-#[cfg(feature = "_ws")]
+#[cfg(feature = "_native")]
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret, ticket};
-#[cfg(feature = "libp2p")]
+#[cfg(feature = "libp2p-behaviour")]
 pub use paxoskv_transport_libp2p as libp2p;
 #[cfg(feature = "_ws")]
 pub use paxoskv_transport_ws as ws;
@@ -126,10 +129,12 @@ pub use native::{bind_public, open_file_limit};
 
 /// The crates whose types appear in this crate's signatures, in the versions that it uses.
 pub mod reexports {
-    #[cfg(feature = "libp2p")]
-    pub use paxoskv_transport_libp2p::libp2p;
     #[cfg(feature = "_ws")]
-    pub use {axum, paxoskv_links};
+    pub use axum;
+    #[cfg(feature = "_native")]
+    pub use paxoskv_links;
+    #[cfg(feature = "libp2p-behaviour")]
+    pub use paxoskv_transport_libp2p::libp2p;
     pub use {futures, paxoskv_core, serde, serde_json, tokio};
 }
 

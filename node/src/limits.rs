@@ -67,7 +67,7 @@ fn rlimit() -> Option<u64> {
 }
 
 /// The limits on concurrent HTTP requests.
-#[cfg(feature = "_ws")]
+#[cfg(feature = "_native")]
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(not(feature = "_http"), allow(dead_code))]
 pub(crate) struct HttpBudget {

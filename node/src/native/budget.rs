@@ -5,14 +5,16 @@
 
 use paxoskv_core::Settings;
 use paxoskv_links::LinkSettings;
+#[cfg(feature = "_ws")]
 use paxoskv_transport_ws::{Server, Tls, WsConfig};
 
-use crate::limits::{HttpBudget, memory_limit};
+use crate::limits::HttpBudget;
 
 /// The smallest limit that is divided. Lower ones are treated like this one.
 const MIN_FILES: usize = 128;
 
 /// The limit on connections that keep the node waiting. It bounds their memory.
+#[cfg(feature = "_ws")]
 const MAX_IDLE: usize = 2_048;
 
 /// The optional parts of a node that need descriptors.
@@ -24,6 +26,7 @@ pub(crate) struct Uses {
 
 /// A node's limits, in file descriptors unless stated otherwise.
 #[derive(Clone, Copy, Debug)]
+#[cfg_attr(not(feature = "_ws"), allow(dead_code))]
 pub(crate) struct Budget {
     /// Outgoing WebSockets. At least as many again are reserved for the store and the runtime.
     dials: usize,
@@ -75,28 +78,31 @@ impl Budget {
         }
     }
 
+    #[cfg(feature = "_ws")]
     pub(crate) fn limit_ws(&self, config: WsConfig) -> WsConfig {
         let link = LinkSettings { max_links: self.links, max_addresses: self.dials, ..config.link };
         WsConfig { link, max_relays: self.relays, ..config }
     }
 
     /// libp2p allows two connections for each link and two for each handshake. The rest of its share is for dialling.
-    #[cfg_attr(not(feature = "libp2p"), allow(dead_code))]
+    #[cfg_attr(not(feature = "libp2p-behaviour"), allow(dead_code))]
     pub(crate) fn limit_libp2p(&self, link: LinkSettings) -> LinkSettings {
         let max_handshakes = link.max_handshakes.min(self.libp2p / 12);
         let max_addresses = link.max_addresses.min(self.libp2p / 6);
         LinkSettings { max_links: self.links, max_handshakes, max_addresses, ..link }
     }
 
+    #[cfg(feature = "_ws")]
     pub(crate) fn server(&self, tls: Tls) -> Server {
         let mut server = Server::default();
         (server.tls, server.max_connections, server.max_idle) = (tls, self.connections, MAX_IDLE);
-        server.max_unread = server.max_unread.min((memory_limit() / 8) as usize);
+        server.max_unread = server.max_unread.min((crate::limits::memory_limit() / 8) as usize);
         server
     }
 }
 
 /// The soft limit on open files.
+#[cfg_attr(not(feature = "_ws"), allow(unreachable_pub))]
 pub fn open_file_limit() -> usize {
     #[cfg(unix)]
     if let Ok((soft, _)) = nix::sys::resource::getrlimit(nix::sys::resource::Resource::RLIMIT_NOFILE) {

@@ -60,7 +60,7 @@ pub(super) fn check(folder: &Path) -> Result<(), StorageError> {
     )))
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "_ws"))]
 mod tests {
     use paxoskv_core::memory::{MemoryStorage, Network};
     use paxoskv_core::storage::{Batch, Storage};
@@ -107,7 +107,7 @@ mod tests {
 
         let folder = tempfile::tempdir().unwrap();
         let original = start(&network, "original", 2, &store);
-        let _monitors = monitor_seat(&original, &Default::default(), Default::default(), Some(folder.path()));
+        let _monitors = monitor_seat(&original, Vec::new, Default::default(), Some(folder.path()));
         other.put("by the original", &1).await.unwrap();
         network.cut("original", "other");
         let _copy = start(&network, "copy", 2, &snapshot);

@@ -1,19 +1,19 @@
-//! A native node's libp2p: its options, and the start of its own swarm or of a behaviour for the application's.
+//! A native node's libp2p: the options and the start of its own swarm.
 
 use std::net::{Ipv4Addr, Ipv6Addr, TcpListener};
 use std::path::Path;
 
-use paxoskv_core::{Error, Seat};
+use paxoskv_core::Seat;
 use paxoskv_links::LinkSettings;
 use paxoskv_transport_libp2p::address::Address;
 use paxoskv_transport_libp2p::libp2p::PeerId;
 use paxoskv_transport_libp2p::libp2p::multiaddr::Protocol;
-use paxoskv_transport_libp2p::{
-    Behaviour, BehaviourConfig, Identity, Libp2pConfig, Libp2pTransport, Reachability, SetupError,
-};
+use paxoskv_transport_libp2p::{Identity, Libp2pConfig, Libp2pTransport, Reachability, SetupError};
 
+#[cfg(doc)]
+use super::NativeNode;
 use super::addresses::default_multiaddr;
-use super::{Listen, NativeBuilder, NativeNode, StartError, identity};
+use super::{NativeBuilder, StartError, identity};
 
 /// How many ports a seat tries if it may choose any.
 const PORT_TRIES: usize = 8;
@@ -28,8 +28,6 @@ pub(super) struct Libp2p {
     identity: Option<Identity>,
     mdns: Option<bool>,
     relaying: Option<bool>,
-    /// The peer ID of the application's swarm, if the node runs there.
-    swarm: Option<PeerId>,
 }
 
 impl NativeBuilder {
@@ -94,53 +92,7 @@ impl NativeBuilder {
         self.libp2p()
     }
 
-    /// Starts the node in the application's libp2p swarm, whose peer ID is `peer`. Add the [`Behaviour`] to that swarm.
-    ///
-    /// The node links to the members among the swarm's peers. It needs a [`secret`](Self::secret), and opens no socket
-    /// unless it is given a [`listen`](Self::listen) address for HTTP and the CLI.
-    ///
-    /// # Errors
-    /// As for [`start`](Self::start). The `libp2p_` options are refused, because they belong to the swarm.
-    pub async fn start_in_swarm(mut self, peer: PeerId) -> Result<(NativeNode, Behaviour), StartError> {
-        let Libp2p { listen, announce, relays, identity, mdns, relaying, .. } = &self.libp2p;
-        let has_addresses = [listen, announce, relays].iter().any(|addresses| !addresses.is_empty());
-        if has_addresses || identity.is_some() || mdns.or(*relaying).is_some() {
-            return Err(
-                Error::invalid("a node in a swarm takes no `libp2p_` options: configure the swarm").into()
-            );
-        }
-        if self.secret.is_none() {
-            return Err(
-                Error::invalid("a node in a swarm needs a secret, because any peer can reach it").into()
-            );
-        }
-        if matches!(self.listen, Listen::Default) {
-            self.listen = Listen::Nowhere;
-        }
-        self.libp2p.swarm = Some(peer);
-        let (node, behaviour) = self.libp2p_only().start_parts().await?;
-        Ok((node, behaviour.ok_or(Error::Closed)?))
-    }
-
-    pub(super) async fn start_libp2p(
-        &self,
-        seat: Option<Seat>,
-        folder: Option<&Path>,
-        link: LinkSettings,
-    ) -> Result<(Option<Libp2pTransport>, Option<Behaviour>), StartError> {
-        match (self.libp2p.swarm, &self.secret) {
-            (Some(peer), Some(secret)) => {
-                let mut config = BehaviourConfig::new("", secret.clone());
-                (config.cluster, config.link) = (self.cluster.clone(), link);
-                let (behaviour, transport) = Behaviour::new(peer, config)?;
-                Ok((Some(transport), Some(behaviour)))
-            }
-            _ if self.libp2p.wanted => Ok((Some(self.start_own_swarm(seat, folder, link).await?), None)),
-            _ => Ok((None, None)),
-        }
-    }
-
-    async fn start_own_swarm(
+    pub(super) async fn start_own_swarm(
         &self,
         seat: Option<Seat>,
         folder: Option<&Path>,
@@ -188,6 +140,12 @@ impl NativeBuilder {
 }
 
 impl Libp2p {
+    pub(super) fn configures_swarm(&self) -> bool {
+        let Self { listen, announce, relays, identity, mdns, relaying, wanted: _ } = self;
+        let has_addresses = [listen, announce, relays].iter().any(|addresses| !addresses.is_empty());
+        has_addresses || identity.is_some() || mdns.or(*relaying).is_some()
+    }
+
     fn reachability(&self, me: PeerId) -> Result<Reachability, StartError> {
         let mut reachability = Reachability::default();
         for text in &self.announce {

@@ -1,20 +1,26 @@
 //! Combines a native node's transports into one.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+#[cfg(feature = "_ws")]
+use std::collections::BTreeMap;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
 
 use paxoskv_core::Transport;
-use paxoskv_core::transport::{CloseReason, Event, Joined, LinkId};
-#[cfg(feature = "libp2p")]
+use paxoskv_core::transport::{CloseReason, Event, Joined, LinkId, Overview};
+#[cfg(feature = "libp2p-behaviour")]
 pub(crate) use paxoskv_transport_libp2p::{Behaviour, Libp2pTransport};
+#[cfg(feature = "_ws")]
 use paxoskv_transport_ws::capacity::ThrottledLog;
+#[cfg(feature = "_ws")]
 use paxoskv_transport_ws::{Tls, WsTransport};
 use tokio::sync::mpsc;
 
-#[cfg(not(feature = "libp2p"))]
+#[cfg(not(feature = "_ws"))]
+type WsTransport = paxoskv_core::transport::NoTransport;
+#[cfg(not(feature = "libp2p-behaviour"))]
 pub(crate) type Libp2pTransport = paxoskv_core::transport::NoTransport;
-#[cfg(not(feature = "libp2p"))]
+#[cfg(not(feature = "libp2p-behaviour"))]
 pub(crate) type Behaviour = std::convert::Infallible;
 
 /// The maximum number of remembered addresses. The oldest is evicted first.
@@ -41,12 +47,26 @@ impl Known {
         let too_many = known.len().saturating_sub(MAX_KNOWN);
         known.drain(..too_many);
     }
+
+    /// Drops the multiaddrs that no member announces any more. Their peer IDs may be gone for good.
+    fn review(&self, node: &dyn Overview) {
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_multiaddr = |address: &String| address.starts_with('/');
+        if known.iter().any(is_multiaddr) {
+            let members = node.members();
+            known.retain(|address| {
+                !is_multiaddr(address) || members.iter().any(|member| member.addresses.contains(address))
+            });
+        }
+    }
 }
 
 /// The TLS errors of the latest failed connection attempts, by address. Shared with the node's handle.
+#[cfg(feature = "_ws")]
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TlsFailures(Arc<Mutex<BTreeMap<String, String>>>);
 
+#[cfg(feature = "_ws")]
 impl TlsFailures {
     pub(crate) fn first(&self) -> Option<String> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).values().next().cloned()
@@ -65,12 +85,28 @@ impl TlsFailures {
     }
 }
 
+/// Without WebSocket, only members can get as far as a warning. It is logged ever more rarely.
+#[cfg(not(feature = "_ws"))]
+#[derive(Default)]
+struct ThrottledLog(u64);
+
+#[cfg(not(feature = "_ws"))]
+impl ThrottledLog {
+    fn warn(&mut self, message: impl std::fmt::Display) {
+        self.0 += 1;
+        if self.0.is_power_of_two() {
+            tracing::warn!(count = self.0, "{message}");
+        }
+    }
+}
+
 /// Both transports. A peer connected over both is recognised by its `Hello`, and only one link is kept.
 pub(crate) struct Links {
     joined: Joined<Optional<WsTransport>, Optional<Libp2pTransport>>,
     /// Configured addresses that have not been dialled yet.
     given: BTreeSet<String>,
     known: Known,
+    #[cfg(feature = "_ws")]
     pub(crate) tls_failures: TlsFailures,
     refusals: ThrottledLog,
     further: mpsc::UnboundedReceiver<Vec<String>>,
@@ -93,6 +129,7 @@ impl Links {
             joined: Joined::new(ws, Optional { transport: libp2p, dials: true }),
             given,
             known,
+            #[cfg(feature = "_ws")]
             tls_failures: TlsFailures::default(),
             refusals: ThrottledLog::default(),
             further,
@@ -136,11 +173,17 @@ impl Transport for Links {
         self.joined.is_relayed(link)
     }
 
+    fn review(&mut self, node: &mut dyn Overview) {
+        self.known.review(node);
+        self.joined.review(node);
+    }
+
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         while let Poll::Ready(Some(addresses)) = self.further.poll_recv(cx) {
             self.joined.dial(&addresses);
         }
         let event = ready!(self.joined.poll_event(cx));
+        #[cfg(feature = "_ws")]
         if let Event::Unreachable { address, reason, .. } = &event {
             self.tls_failures.record(address, reason);
         }
@@ -189,6 +232,12 @@ impl<T: Transport> Transport for Optional<T> {
 
     fn is_relayed(&self, link: LinkId) -> bool {
         self.transport.as_ref().is_some_and(|transport| transport.is_relayed(link))
+    }
+
+    fn review(&mut self, node: &mut dyn Overview) {
+        if let Some(transport) = &mut self.transport {
+            transport.review(node);
+        }
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

@@ -1,5 +1,6 @@
 //! Native nodes: their builder, and what starts, runs and stops them.
 
+#[cfg(feature = "_ws")]
 mod addresses;
 mod attempt;
 pub(crate) mod budget;
@@ -8,6 +9,7 @@ mod copied;
 mod folder;
 #[cfg(feature = "libp2p")]
 mod identity;
+#[cfg(feature = "_ws")]
 mod instance;
 #[cfg(feature = "libp2p")]
 mod libp2p;
@@ -15,23 +17,36 @@ mod links;
 mod loading;
 mod problems;
 mod running;
+#[cfg(feature = "_ws")]
+mod server;
 mod shutdown;
 mod start;
 mod start_error;
+#[cfg(feature = "libp2p-behaviour")]
+mod swarm;
+#[cfg(feature = "_ws")]
+mod ws;
 
+#[cfg(feature = "_ws")]
 use std::net::SocketAddr;
+#[cfg(any(feature = "_ws", feature = "disk"))]
 use std::path::PathBuf;
 
+#[cfg(feature = "_ws")]
 use axum::Router;
 use paxoskv_core::Settings;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_links::Secret;
+#[cfg(feature = "_ws")]
 use paxoskv_transport_ws::{Tls, WsConfig};
+#[cfg(feature = "_ws")]
 use tokio::net::TcpListener;
 
 #[cfg(feature = "libp2p")]
 pub use self::addresses::FIRST_LIBP2P_PORT;
+#[cfg(feature = "_ws")]
 pub use self::addresses::{FIRST_PORT, bind_public, loopback_seats};
+#[cfg(feature = "_ws")]
 pub use self::budget::open_file_limit;
 pub use self::folder::data_folder;
 pub use self::running::NativeNode;
@@ -60,23 +75,31 @@ pub fn native(cluster: impl Into<String>) -> NativeBuilder {
         cluster_size: None,
         spare: false,
         no_bootstrap: false,
+        #[cfg(feature = "_ws")]
         peers: None,
         seat: None,
         stands_in: None,
         keep: Keep::Default,
         quota: None,
+        #[cfg(feature = "_ws")]
         listen: Listen::Default,
         join: None,
         secret: None,
+        #[cfg(feature = "_ws")]
         certificate: None,
+        #[cfg(feature = "_ws")]
         ca_file: None,
         max_open_files: usize::MAX,
+        #[cfg(feature = "_ws")]
         links: WsConfig::default(),
         by_ws: true,
         #[cfg(feature = "libp2p")]
         libp2p: libp2p::Libp2p::default(),
+        #[cfg(feature = "libp2p-behaviour")]
+        swarm: None,
         settings: Settings::default(),
         has_settings: false,
+        #[cfg(feature = "_ws")]
         routes: Router::new(),
         #[cfg(feature = "_http")]
         http: false,
@@ -91,13 +114,14 @@ enum Keep {
     Memory(MemoryStorage),
 }
 
+#[cfg(feature = "_ws")]
 enum Listen {
     Default,
     Address(String),
     Listener(TcpListener),
     /// The node's instance runs the server. Only a node with an address accepts links.
     Shared(Option<SocketAddr>, Tls),
-    #[cfg(feature = "libp2p")]
+    #[cfg(feature = "libp2p-behaviour")]
     Nowhere,
 }
 
@@ -108,58 +132,41 @@ pub struct NativeBuilder {
     cluster_size: Option<u8>,
     spare: bool,
     no_bootstrap: bool,
+    #[cfg(feature = "_ws")]
     peers: Option<Vec<String>>,
     seat: Option<u8>,
     stands_in: Option<u8>,
     keep: Keep,
     quota: Option<u64>,
+    #[cfg(feature = "_ws")]
     listen: Listen,
     join: Option<Vec<String>>,
     secret: Option<Secret>,
     /// The files with the certificate chain and its key.
+    #[cfg(feature = "_ws")]
     certificate: Option<(PathBuf, PathBuf)>,
+    #[cfg(feature = "_ws")]
     ca_file: Option<PathBuf>,
     max_open_files: usize,
+    #[cfg(feature = "_ws")]
     links: WsConfig,
     /// Whether seats are linked over WebSocket.
     by_ws: bool,
     #[cfg(feature = "libp2p")]
     libp2p: libp2p::Libp2p,
+    /// The peer ID of the application's swarm, if the node runs there.
+    #[cfg(feature = "libp2p-behaviour")]
+    swarm: Option<paxoskv_transport_libp2p::libp2p::PeerId>,
     settings: Settings,
     /// Whether the application has chosen them.
     has_settings: bool,
+    #[cfg(feature = "_ws")]
     routes: Router,
     #[cfg(feature = "_http")]
     http: bool,
 }
 
 impl NativeBuilder {
-    /// Makes the node one of several instances that all have the same settings, and share out the seats themselves.
-    ///
-    /// Give the instances' addresses as `host:port`, or one DNS name that resolves to all of them. A single IP address
-    /// or `localhost` gives a cluster of one. See `docs/operations/deploy.md`.
-    ///
-    /// ```no_run
-    /// # async fn example(secret: paxoskv::Secret) -> Result<(), Box<dyn std::error::Error>> {
-    /// let node = paxoskv::native("jobs").peers(["app1:7401", "app2:7401", "app3:7401"]).secret(secret).start().await?;
-    /// node.ready().await?; // the next instance may now stop
-    /// # Ok(()) }
-    /// ```
-    ///
-    /// * The node listens on the first of these addresses that it can bind, or on [`listen`](Self::listen). With
-    ///   neither, it is an observer.
-    /// * The cluster is created once all listed instances have answered. Further instances are spares, which replace
-    ///   seats that stay away or [leave](NativeNode::leave).
-    /// * [`data`](Self::data) names a parent directory, which the instances of one machine can share.
-    /// * The default [settings](Self::settings) are [`Settings::for_peers`].
-    ///
-    /// [`start`](Self::start) refuses options that choose a role or other addresses, such as [`seat`](Self::seat) and
-    /// [`join`](Self::join), and libp2p.
-    pub fn peers(mut self, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        self.peers.get_or_insert_default().extend(addresses.into_iter().map(Into::into));
-        self
-    }
-
     /// Clears the cluster's name, so that an observer joins whichever cluster it finds.
     pub fn any_cluster(mut self) -> Self {
         self.cluster = None;
@@ -238,21 +245,6 @@ impl NativeBuilder {
         self
     }
 
-    /// Sets the listen address, as `host:port`.
-    ///
-    /// Port 0 selects a free port, which [`NativeNode::address`] reports. By default, seat 1 listens on
-    /// `127.0.0.1:7401`, seat 2 on port 7402 and so on, and an observer does not listen.
-    pub fn listen(mut self, address: impl Into<String>) -> Self {
-        self.listen = Listen::Address(address.into());
-        self
-    }
-
-    /// Listens on an already bound socket.
-    pub fn listener(mut self, listener: TcpListener) -> Self {
-        self.listen = Listen::Listener(listener);
-        self
-    }
-
     /// Adds the address of a node to connect to. The other members' addresses are learned from that node.
     ///
     /// The address is `host:port`, a `ws://` or `wss://` URL or, with libp2p, a multiaddr such as
@@ -274,25 +266,9 @@ impl NativeBuilder {
     ///
     /// A secret is required to listen on an address other than loopback.
     pub fn secret(mut self, secret: Secret) -> Self {
-        self.links.secret = Some(secret.clone());
+        #[cfg(feature = "_ws")]
+        self.links.secret.replace(secret.clone());
         self.secret = Some(secret);
-        self
-    }
-
-    /// Requires TLS on the listen address, with a certificate chain and a private key from PEM files.
-    ///
-    /// The files are reloaded when they change. The node also offers HTTP/2, advertises `wss://`, and uses TLS to
-    /// [`join`](Self::join) addresses without a scheme. See `docs/operations/network.md`.
-    pub fn tls(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
-        self.certificate = Some((certificate.into(), key.into()));
-        self
-    }
-
-    /// Trusts the certificates in a PEM file besides the system's. Defaults to the node's own [chain](Self::tls).
-    ///
-    /// The file is reloaded when it changes. The node uses TLS to [`join`](Self::join) addresses without a scheme.
-    pub fn ca_file(mut self, file: impl Into<PathBuf>) -> Self {
-        self.ca_file = Some(file.into());
         self
     }
 
@@ -305,41 +281,9 @@ impl NativeBuilder {
         self
     }
 
-    /// Allows web pages from an origin, such as `https://example.org`, to connect. Call it once for each origin.
-    pub fn allow_origin(mut self, origin: impl Into<String>) -> Self {
-        self.links.allow_origins.push(origin.into());
-        self
-    }
-
-    /// Accepts requests addressed to a host name, such as `example.org`. Call it once for each name.
-    ///
-    /// IP addresses and `localhost` are always accepted.
-    pub fn allow_host(mut self, name: impl Into<String>) -> Self {
-        self.links.allow_hosts.push(name.into());
-        self
-    }
-
     /// Sets the node's limits and timeouts. With [`peers`](Self::peers), start from [`Settings::for_peers`].
     pub fn settings(mut self, settings: Settings) -> Self {
         (self.settings, self.has_settings) = (settings, true);
-        self
-    }
-
-    /// Serves the HTTP API on the node's listen address (see `docs/reference/http.md`).
-    ///
-    /// If the cluster has a secret, requests need a [pass](crate::pass) (access token).
-    #[cfg(feature = "_http")]
-    pub fn http(mut self) -> Self {
-        self.http = true;
-        self
-    }
-
-    /// Serves additional axum 0.8 routes on the node's listen address.
-    ///
-    /// Requests from other origins or to unknown host names are refused, as they are for links. See
-    /// [`allow_origin`](Self::allow_origin) and [`allow_host`](Self::allow_host).
-    pub fn routes(mut self, routes: Router) -> Self {
-        self.routes = self.routes.merge(routes);
         self
     }
 }

@@ -5,16 +5,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use paxoskv_core::Cluster;
-use paxoskv_transport_ws::Tls;
 
 /// As often as the certificate and the disk are checked.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs until it is aborted.
-pub(super) async fn report(cluster: Cluster, tls: Tls, is_disk_full: Arc<AtomicBool>) {
+pub(super) async fn report(
+    cluster: Cluster,
+    of_certificate: impl Fn() -> Vec<String>,
+    is_disk_full: Arc<AtomicBool>,
+) {
     let mut reported = Vec::new();
     loop {
-        let mut problems = if tls.has_certificate() { tls.problems() } else { Vec::new() };
+        let mut problems = of_certificate();
         if is_disk_full.load(Ordering::Relaxed) {
             problems.push("its disk is full: free space on it, and the seat continues by itself".into());
         }

@@ -6,35 +6,35 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
+#[cfg(feature = "disk")]
 use std::time::Duration;
 
+#[cfg(feature = "_ws")]
 use axum::Router;
-use axum::extract::{Request, State};
-use axum::http::StatusCode;
-use axum::middleware::{Next, from_fn_with_state};
-#[cfg(not(feature = "_http"))]
-use axum::response::IntoResponse;
-use axum::response::Response;
 use futures::StreamExt;
 use paxoskv_core::Transport;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::storage::{Batch, Capacity, Loaded, NoStorage, StorageError};
 use paxoskv_core::transport::NoTransport;
 use paxoskv_core::{Builder, Cluster, Error, NoTimer, Seat, Storage, instance};
-use paxoskv_transport_ws::{Guard, Server, Tls, WsConfig, WsTransport};
-use tokio::net::TcpListener;
-use tokio::sync::{Semaphore, mpsc, watch};
-use tokio::task::{JoinHandle, JoinSet};
+#[cfg(feature = "libp2p-behaviour")]
+use paxoskv_transport_libp2p::Fault;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+#[cfg(feature = "disk")]
 use tokio::time::timeout;
 use tracing::Instrument;
 #[cfg(feature = "disk")]
 use tracing::info;
 
 use super::attempt::Attempt;
-use super::budget::Budget;
-use super::links::{Known, Libp2pTransport, Links, TlsFailures};
+#[cfg(feature = "_ws")]
+use super::links::TlsFailures;
+use super::links::{Known, Libp2pTransport, Links};
 use super::loading::Loader;
 use super::problems;
+#[cfg(feature = "_ws")]
+use super::server::{Doors, ServerParts};
 use super::shutdown::Resources;
 use super::start_error::StartError;
 #[cfg(feature = "disk")]
@@ -54,21 +54,29 @@ pub struct NativeNode {
     folder: Option<PathBuf>,
     known: Known,
     join_addresses: Vec<String>,
+    #[cfg(feature = "_ws")]
     tls_failures: TlsFailures,
+    #[cfg(feature = "_ws")]
     doors: Arc<Doors>,
     /// Further addresses for the transports to dial.
+    #[cfg_attr(not(feature = "_ws"), allow(dead_code))]
     pub(super) dialler: mpsc::UnboundedSender<Vec<String>>,
     /// The routes of a node whose instance runs the server.
+    #[cfg(feature = "_ws")]
     pub(super) router: Option<Router>,
     /// The state of the instance whose observer this is.
     instance: Option<watch::Receiver<instance::State>>,
-    /// Set when the node starts to leave: to the refusal, if that is the reason.
+    /// What the behaviour reports, if the node runs in an application's swarm.
+    #[cfg(feature = "libp2p-behaviour")]
+    pub(super) faults: Option<watch::Receiver<Option<Fault>>>,
+    /// Set when the node starts to leave: to the error, if that is the reason.
     leaving: Arc<OnceLock<Result<(), Error>>>,
     /// The driver's result, once the ports and the directory are free.
     end: watch::Receiver<Option<Result<(), Error>>>,
 }
 
 /// The address and the directory that an instance has got at its start.
+#[cfg(feature = "_ws")]
 #[derive(Default)]
 pub(super) struct Place {
     pub(super) address: Option<SocketAddr>,
@@ -76,60 +84,17 @@ pub(super) struct Place {
     pub(super) folder: Option<PathBuf>,
 }
 
-/// How a node is reached.
-pub(crate) enum Serving {
-    Nothing,
-    Own(TcpListener),
-    /// Through its instance's server. Without an address, it accepts no links.
-    Shared(Option<SocketAddr>),
-}
-
 /// The parts of a node, besides the core's settings.
 pub(crate) struct Parts {
     pub(crate) seat: Option<Seat>,
     pub(crate) kept: Kept,
-    pub(crate) server: Serving,
-    /// The WebSocket configuration, without the listen address.
-    pub(crate) links: WsConfig,
+    #[cfg(feature = "_ws")]
+    pub(crate) server: ServerParts,
     /// Whether seats are linked over WebSocket.
     pub(crate) by_ws: bool,
     pub(crate) libp2p: Option<Libp2pTransport>,
     /// The addresses to dial at startup.
     pub(crate) join: Vec<String>,
-    pub(crate) routes: Router,
-    pub(crate) tls: Tls,
-    pub(crate) budget: Budget,
-    /// The secret and the maximum value size in bytes, if the HTTP API is enabled.
-    #[cfg(feature = "_http")]
-    pub(crate) http: Option<(Option<paxoskv_links::Secret>, usize)>,
-}
-
-impl Serving {
-    fn address(&self) -> Option<SocketAddr> {
-        match self {
-            Self::Nothing => None,
-            Self::Own(listener) => listener.local_addr().ok(),
-            Self::Shared(address) => *address,
-        }
-    }
-
-    /// Returns the task that serves these routes, or else the router for the instance.
-    fn serve(
-        self,
-        server: Server,
-        links: Router,
-        others: Router,
-    ) -> (Option<JoinHandle<()>>, Option<Router>) {
-        // Merge the others last, so that their fallback handles unknown paths.
-        match self {
-            Self::Nothing => (None, None),
-            Self::Own(listener) => {
-                (Some(tokio::spawn(server.serve(listener, links.merge(others)).in_current_span())), None)
-            }
-            Self::Shared(Some(_)) => (None, Some(links.merge(others))),
-            Self::Shared(None) => (None, Some(others)),
-        }
-    }
 }
 
 impl NativeNode {
@@ -137,24 +102,14 @@ impl NativeNode {
         builder: Builder<NoStorage, NoTransport, NoTimer>,
         parts: Parts,
     ) -> Result<Self, StartError> {
-        #[cfg(feature = "_http")]
-        let http = parts.http.clone();
-        let Parts { seat, kept, server, links, by_ws, libp2p, join, routes, tls, budget, .. } = parts;
-        let address = server.address();
-        let (transport, route) = WsTransport::with_tls(WsConfig { listen: address, ..links }, tls.clone())?;
-        let join_addresses = match tls.has_certificate() {
-            true => transport.addresses(),
-            false => address.iter().map(ToString::to_string).collect(),
+        let Parts { seat, kept, by_ws, libp2p, join, .. } = parts;
+        #[cfg(feature = "_ws")]
+        let (ws, server) = parts.server.open(libp2p.as_ref())?;
+        let (ws, address, join_addresses, certificate_problems) = cfg_select! {
+            feature = "_ws" => (ws, server.address, server.join_addresses.clone(), server.certificate_problems()),
+            _ => (NoTransport, None, Vec::new(), Vec::new),
         };
-        let (guard, folder) = (transport.guard(), kept.path().map(Path::to_path_buf));
-        #[cfg(feature = "_http")]
-        let outstanding = {
-            #[cfg(feature = "libp2p")]
-            let over_libp2p = libp2p.as_ref().map(Libp2pTransport::outstanding);
-            #[cfg(not(feature = "libp2p"))]
-            let over_libp2p = None;
-            std::iter::once(transport.outstanding()).chain(over_libp2p).collect()
-        };
+        let folder = kept.path().map(Path::to_path_buf);
         let multiaddrs = libp2p.as_ref().map_or_else(Vec::new, Transport::addresses);
         #[cfg(feature = "libp2p")]
         let listeners =
@@ -163,28 +118,18 @@ impl NativeNode {
         let listeners = Vec::new();
         let known = Known::default();
         let given = join.iter().cloned().collect();
-        let (transport, dialler) = Links::new(transport, by_ws, libp2p, given, known.clone());
+        let (transport, dialler) = Links::new(ws, by_ws, libp2p, given, known.clone());
+        #[cfg(feature = "_ws")]
         let tls_failures = transport.tls_failures.clone();
         let builder = builder.dial(join).transport(transport).timer(TokioTimer::new()).entropy(entropy()?);
         let is_full = kept.full_flag();
         let (loader, kept) = Loader::new(kept);
         let (cluster, driver) = builder.storage(kept).build()?;
-        #[cfg(feature = "_http")]
-        let routes = match http {
-            Some((secret, max_value)) => routes.merge(crate::http::routes(
-                cluster.clone(),
-                secret,
-                max_value,
-                outstanding,
-                budget.http,
-                tls.clone(),
-            )),
-            None => routes,
-        };
-        let doors = Arc::new(Doors { guard, requests: Semaphore::new(REQUESTS as usize) });
-        let routes = routes.layer(from_fn_with_state(Arc::clone(&doors), check));
-        let monitors = seat.map(|_| monitor_seat(&cluster, &tls, is_full, folder.as_deref()));
-        let (server, router) = server.serve(budget.server(tls), route, routes);
+        let monitors = seat.map(|_| monitor_seat(&cluster, certificate_problems, is_full, folder.as_deref()));
+        #[cfg(feature = "_ws")]
+        let (doors, server, router) = server.serve(&cluster);
+        #[cfg(not(feature = "_ws"))]
+        let server = None;
         let resources = Resources { server, multiaddrs: listeners, folder: folder.clone() };
         let handle = cluster.clone();
         let end = spawn_until_freed(loader.drive(Box::pin(driver)), async move {
@@ -199,17 +144,23 @@ impl NativeNode {
             folder,
             known,
             join_addresses,
+            #[cfg(feature = "_ws")]
             tls_failures,
+            #[cfg(feature = "_ws")]
             doors,
             dialler,
+            #[cfg(feature = "_ws")]
             router,
             instance: None,
+            #[cfg(feature = "libp2p-behaviour")]
+            faults: None,
             leaving: Arc::default(),
             end,
         })
     }
 
     /// Makes this observer the handle of an instance, which `run` runs until the observer has left.
+    #[cfg(feature = "_ws")]
     pub(super) fn of_instance(
         self,
         place: Place,
@@ -273,9 +224,8 @@ impl NativeNode {
     /// returns [`Error::Storage`].
     pub async fn leave(&self) {
         self.leaving.get_or_init(|| Ok(()));
-        let requests = &self.doors.requests;
-        drop(timeout(FINISH, requests.acquire_many(REQUESTS)).await);
-        requests.close();
+        #[cfg(feature = "_ws")]
+        self.doors.close().await;
         self.cluster.leave().await;
         self.ended().await.ok();
     }
@@ -303,6 +253,7 @@ impl NativeNode {
     /// Returns a TLS error that this node met when it dialled, such as an untrusted certificate.
     ///
     /// The node keeps redialling, so use this only to explain why it is not connected.
+    #[cfg(feature = "_ws")]
     pub fn tls_failure(&self) -> Option<String> {
         self.tls_failures.first()
     }
@@ -332,20 +283,28 @@ impl NativeNode {
     /// # Errors
     /// * [`Error::Refused`] if the cluster refused the node, or [`Error::Removed`] if its store lost its seat.
     /// * [`Error::Storage`] if its storage failed.
+    /// * [`Error::InvalidArgument`] if it ran in the application's swarm, and that has been dropped.
     /// * [`Error::Closed`] if its task panicked or was cancelled.
     pub async fn stopped(&self) -> Result<(), Error> {
+        let fault = cfg_select! {
+            feature = "libp2p-behaviour" => self.swarm_fault(),
+            _ => std::future::pending(),
+        };
         tokio::select! {
             biased;
             _ = self.ended() => {}
-            refusal = self.cluster.refused() => {
-                self.leaving.get_or_init(|| Err(refusal));
-                // In a task, so that cancelling this call cannot leave the node half stopped.
-                let node = self.clone();
-                tokio::spawn(async move { node.leave().await });
-            }
+            refusal = self.cluster.refused() => self.leave_because(refusal),
+            fault = fault => self.leave_because(fault),
         }
         self.ended().await?;
         self.leaving.get().cloned().unwrap_or(Ok(()))
+    }
+
+    /// Leaves in a task, so that cancelling the caller cannot leave the node half stopped.
+    pub(super) fn leave_because(&self, reason: Error) {
+        self.leaving.get_or_init(|| Err(reason));
+        let node = self.clone();
+        tokio::spawn(async move { node.leave().await });
     }
 
     pub(super) async fn ended(&self) -> Result<(), Error> {
@@ -373,12 +332,12 @@ fn spawn_until_freed(
 /// Starts the tasks that watch over a seat. Dropping the result aborts them.
 pub(super) fn monitor_seat(
     cluster: &Cluster,
-    tls: &Tls,
+    certificate_problems: impl Fn() -> Vec<String> + Send + 'static,
     is_full: Arc<AtomicBool>,
     _folder: Option<&Path>,
 ) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
-    tasks.spawn(problems::report(cluster.clone(), tls.clone(), is_full));
+    tasks.spawn(problems::report(cluster.clone(), certificate_problems, is_full));
     #[cfg(feature = "disk")]
     if let Some(folder) = _folder {
         tasks.spawn(super::copied::mark_once_found(cluster.clone(), folder.to_owned()).in_current_span());
@@ -395,43 +354,6 @@ pub(super) fn entropy() -> Result<[u8; 32], StartError> {
 /// How long opening the store may take before a progress message is logged.
 #[cfg(feature = "disk")]
 const SLOW: Duration = Duration::from_secs(2);
-
-/// How long a leaving node waits for HTTP requests in flight.
-const FINISH: Duration = Duration::from_secs(2);
-
-/// The number of request permits, which is more than can ever be in use.
-const REQUESTS: u32 = 1 << 20;
-
-/// Admission control for all HTTP requests except link upgrades.
-#[derive(Debug)]
-struct Doors {
-    guard: Guard,
-    /// Each request in flight holds a permit. Closed when the node leaves.
-    requests: Semaphore,
-}
-
-/// Rejects requests to an unknown host name or from another origin, because any web page can reach this machine's
-/// ports. The link route does its own check.
-async fn check(State(doors): State<Arc<Doors>>, request: Request, next: Next) -> Response {
-    if let Err(why) = doors.guard.check(request.uri(), request.headers()) {
-        return refused(StatusCode::FORBIDDEN, "Refused", why);
-    }
-    let Ok(_permit) = doors.requests.try_acquire() else {
-        return refused(StatusCode::SERVICE_UNAVAILABLE, "Closed", "this node is leaving".into());
-    };
-    next.run(request).await
-}
-
-/// The response to a rejected request.
-#[cfg(feature = "_http")]
-pub(super) fn refused(status: StatusCode, code: &'static str, why: String) -> Response {
-    crate::http::problem(status, code, why)
-}
-
-#[cfg(not(feature = "_http"))]
-pub(super) fn refused(status: StatusCode, _: &'static str, why: String) -> Response {
-    (status, why).into_response()
-}
 
 /// A node's store.
 pub(crate) enum Kept {

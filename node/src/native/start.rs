@@ -6,20 +6,20 @@ use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::storage::Capacity;
 use paxoskv_core::{Cluster, Error, Seat, Storage};
 use paxoskv_links::LinkSettings;
-use paxoskv_transport_ws::{Tls, WsConfig};
 use tracing::Instrument;
 
 #[cfg(feature = "libp2p")]
 use super::addresses::default_multiaddr;
-use super::addresses::{bind, default_address, default_to_tls, loopback_seats};
+#[cfg(feature = "_ws")]
+use super::addresses::{default_to_tls, loopback_seats};
 use super::attempt::Attempt;
 use super::budget::{Budget, Uses};
 #[cfg(feature = "disk")]
 use super::folder::data_folder;
 use super::links::Behaviour;
-use super::running::{Kept, NativeNode, Parts, Serving};
+use super::running::{Kept, NativeNode, Parts};
 use super::start_error::StartError;
-use super::{Keep, Listen, NativeBuilder};
+use super::{Keep, NativeBuilder};
 
 /// The default number of seats.
 pub(super) const CLUSTER_SIZE: u8 = 3;
@@ -28,27 +28,6 @@ pub(super) const CLUSTER_SIZE: u8 = 3;
 const REPLACE_IN_MEMORY: Duration = Duration::from_secs(10);
 
 impl NativeBuilder {
-    /// Starts the node on the current Tokio runtime, and waits until it has loaded its data.
-    ///
-    /// The node runs until it [leaves](NativeNode::leave) or its storage fails (see [`NativeNode::stopped`]). Dropping
-    /// the handle does not stop it.
-    ///
-    /// Dropping this future cancels the start. The next start of the same cluster and seat in this process waits until
-    /// the port and the directory are free again.
-    ///
-    /// # Errors
-    /// Returns a [`StartError`] if the configuration is invalid, or the listen address or data directory cannot be
-    /// used. That includes a directory that is damaged, or belongs to another seat or cluster. Unreachable peers are
-    /// not an error, because they may start later.
-    pub async fn start(self) -> Result<NativeNode, StartError> {
-        if self.peers.is_some() {
-            let attempt = Attempt::of(&self);
-            attempt.wait_for_cancelled().await;
-            return Box::pin(self.start_instance(&attempt)).instrument(attempt.span()).await;
-        }
-        Ok(self.start_parts().await?.0)
-    }
-
     /// Also returns the behaviour, if the node runs in an application's swarm.
     pub(super) async fn start_parts(self) -> Result<(NativeNode, Option<Behaviour>), StartError> {
         let attempt = Attempt::of(&self);
@@ -57,25 +36,18 @@ impl NativeBuilder {
     }
 
     async fn assemble(mut self, attempt: &Attempt) -> Result<(NativeNode, Option<Behaviour>), StartError> {
+        #[cfg(feature = "_ws")]
         if self.peers.is_some() {
             return Err(Error::invalid("a node in a swarm takes no `peers`: give it a seat").into());
         }
         let size = self.cluster_size.or(self.seat.map(|_| CLUSTER_SIZE));
         let seats = if self.spare || self.no_bootstrap { Seat::MAX } else { size.unwrap_or(CLUSTER_SIZE) };
         let seat = self.seat.map(|n| seat_of(n, seats)).transpose()?;
-        let tls = self.load_tls().await?;
-        let server = self.bind(seat).await?;
+        #[cfg(feature = "_ws")]
+        let (tls, serving) = (self.load_tls().await?, self.bind(seat).await?);
         let budget = self.budget();
         let kept = self.open_store(seat).await?;
-        let size_or_usual = size.unwrap_or(CLUSTER_SIZE).max(seat.map_or(0, Seat::get));
-        let mut join = match &self.join {
-            Some(join) => join.clone(),
-            None => self.usual(size_or_usual, seat.map_or(0, Seat::get)),
-        };
-        join.iter().try_for_each(|address| self.check_join(address))?;
-        if self.certificate.is_some() || self.ca_file.is_some() {
-            join.iter_mut().for_each(default_to_tls);
-        }
+        let join = self.addresses_to_join(size, seat)?;
         let mut builder = Cluster::builder(self.cluster.clone().unwrap_or_default());
         if self.cluster.is_none() {
             builder = builder.any_cluster();
@@ -96,64 +68,38 @@ impl NativeBuilder {
         if self.no_bootstrap || !self.spare && kept.is_successor() {
             builder = builder.no_bootstrap();
         }
-        #[cfg(feature = "libp2p")]
-        let (libp2p, behaviour) =
-            self.start_libp2p(seat, kept.path(), budget.limit_libp2p(self.link_settings())).await?;
-        #[cfg(not(feature = "libp2p"))]
-        let (libp2p, behaviour) = (None, None);
-        let links = budget.limit_ws(WsConfig { link: self.link_settings(), ..self.links });
-        #[cfg(feature = "_http")]
-        let http = self.http.then_some((self.secret, self.settings.max_value));
-        let builder = builder.settings(self.settings);
-        let (by_ws, routes) = (self.by_ws, self.routes);
+        let (libp2p, behaviour) = cfg_select! {
+            feature = "libp2p-behaviour" => {
+                self.start_libp2p(seat, kept.path(), budget.limit_libp2p(self.link_settings())).await?
+            }
+            _ => (None, None),
+        };
         let parts = Parts {
             seat,
             kept,
-            server,
-            links,
-            by_ws,
+            #[cfg(feature = "_ws")]
+            server: self.server_parts(serving, tls, budget),
+            by_ws: self.by_ws,
             libp2p,
             join,
-            routes,
-            tls,
-            budget,
-            #[cfg(feature = "_http")]
-            http,
         };
+        let builder = builder.settings(self.settings);
         Ok((NativeNode::start(builder, parts)?.opened(attempt).await?, behaviour))
     }
 
-    async fn bind(&mut self, seat: Option<Seat>) -> Result<Serving, StartError> {
-        Ok(match (std::mem::replace(&mut self.listen, Listen::Default), seat) {
-            (Listen::Listener(listener), _) => Serving::Own(listener),
-            (Listen::Address(address), _) => Serving::Own(bind(&address, self.secret.is_some()).await?),
-            (Listen::Shared(address, _), _) => Serving::Shared(address),
-            (Listen::Default, Some(seat)) => Serving::Own(bind(&default_address(seat), true).await?),
-            (Listen::Default, None) => Serving::Nothing,
-            #[cfg(feature = "libp2p")]
-            (Listen::Nowhere, _) => Serving::Nothing,
-        })
+    fn is_in_swarm(&self) -> bool {
+        cfg_select! { feature = "libp2p-behaviour" => self.swarm.is_some(), _ => false }
     }
 
-    pub(super) async fn load_tls(&self) -> Result<Tls, StartError> {
-        if let Listen::Shared(_, tls) = &self.listen {
-            return Ok(tls.clone());
-        }
-        let mut tls = Tls::default();
-        if let Some((chain, key)) = self.certificate.clone() {
-            tls = tls.with_certificate(chain, key).await?;
-        }
-        if let Some(file) = self.ca_file.clone() {
-            tls = tls.with_ca_file(file).await?;
-        }
-        Ok(tls)
+    fn has_own_swarm(&self) -> bool {
+        cfg_select! { feature = "libp2p" => self.libp2p.wanted && !self.is_in_swarm(), _ => false }
     }
 
     /// Divides the file descriptors, and lowers the core's link limit to fit.
     pub(super) fn budget(&mut self) -> Budget {
         let uses = Uses {
             http: cfg_select! { feature = "_http" => self.http, _ => false },
-            libp2p: cfg_select! { feature = "libp2p" => self.libp2p.wanted, _ => false },
+            libp2p: self.is_in_swarm() || self.has_own_swarm(),
         };
         let budget = Budget::new(self.max_open_files, &self.settings, uses);
         // An invalid limit is left for the core to reject.
@@ -186,8 +132,26 @@ impl NativeBuilder {
         Ok(kept)
     }
 
+    fn addresses_to_join(&self, _size: Option<u8>, _seat: Option<Seat>) -> Result<Vec<String>, StartError> {
+        let join = self.join.clone();
+        #[cfg(feature = "_ws")]
+        let join = join.or_else(|| Some(self.usual(_size, _seat)));
+        let join = join.unwrap_or_default();
+        join.iter().try_for_each(|address| self.check_join(address))?;
+        #[cfg(feature = "_ws")]
+        if self.certificate.is_some() || self.ca_file.is_some() {
+            let mut join = join;
+            join.iter_mut().for_each(default_to_tls);
+            return Ok(join);
+        }
+        Ok(join)
+    }
+
     /// The default addresses to join.
-    fn usual(&self, size: u8, except: u8) -> Vec<String> {
+    #[cfg(feature = "_ws")]
+    fn usual(&self, size: Option<u8>, own: Option<Seat>) -> Vec<String> {
+        let except = own.map_or(0, Seat::get);
+        let size = size.unwrap_or(CLUSTER_SIZE).max(except);
         let mut all = Vec::new();
         if self.by_ws {
             all.extend(loopback_seats(size, except));
@@ -205,9 +169,9 @@ impl NativeBuilder {
         let wrong =
             |reason: &str| StartError::Join { address: address.to_owned(), reason: reason.to_owned() };
         if address.trim_start().starts_with('/') {
-            #[cfg(feature = "libp2p")]
-            if self.libp2p.wanted {
-                if cfg!(not(feature = "quic")) && address.contains("/quic") {
+            #[cfg(feature = "libp2p-behaviour")]
+            if self.is_in_swarm() || self.has_own_swarm() {
+                if cfg!(not(feature = "quic")) && self.has_own_swarm() && address.contains("/quic") {
                     return Err(wrong(
                         "this build does not support QUIC: build with --features quic, or join over TCP",
                     ));
@@ -217,19 +181,18 @@ impl NativeBuilder {
             }
             return Err(wrong("it is a multiaddr, but libp2p is not enabled on this node"));
         }
-        if !self.by_ws {
-            return Err(wrong(
-                "this node uses only libp2p, so it needs a multiaddr such as /ip4/10.0.0.1/tcp/7411",
-            ));
+        #[cfg(feature = "_ws")]
+        if self.by_ws {
+            let parsed = address.parse::<paxoskv_transport_ws::address::Address>();
+            return parsed.map(drop).map_err(|error| wrong(&error.to_string()));
         }
-        let parsed = address.parse::<paxoskv_transport_ws::address::Address>();
-        parsed.map(drop).map_err(|error| wrong(&error.to_string()))
+        Err(wrong("this node uses only libp2p, so it needs a multiaddr such as /ip4/10.0.0.1/tcp/7411"))
     }
 
     /// The link settings for every transport, derived from the core's settings. Defaults shrink to fit the memory.
-    fn link_settings(&self) -> LinkSettings {
-        let (mut link, memory) = (self.links.link.clone(), crate::limits::memory_limit() as usize);
-        let defaults = LinkSettings::default();
+    pub(super) fn link_settings(&self) -> LinkSettings {
+        let (defaults, memory) = (LinkSettings::default(), crate::limits::memory_limit() as usize);
+        let mut link = cfg_select! { feature = "_ws" => self.links.link.clone(), _ => defaults.clone() };
         if link.inbound_bytes == defaults.inbound_bytes {
             link.inbound_bytes = link.inbound_bytes.min(memory / 32);
         }
@@ -261,7 +224,7 @@ fn seat_of(n: u8, size: u8) -> Result<Seat, StartError> {
     })
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "_ws"))]
 mod tests {
     use tokio::net::TcpListener;
 

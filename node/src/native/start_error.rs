@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use paxoskv_core::Error;
 use paxoskv_core::storage::StorageError;
+#[cfg(feature = "_ws")]
 use paxoskv_transport_ws::{SetupError, TlsError};
 
 /// An error returned by [`NativeBuilder::start`](crate::NativeBuilder::start).
@@ -88,13 +89,15 @@ pub enum StartError {
         reason: String,
     },
     /// The libp2p transport cannot be set up.
-    #[cfg(feature = "libp2p")]
+    #[cfg(feature = "libp2p-behaviour")]
     #[error(transparent)]
     Libp2p(#[from] paxoskv_transport_libp2p::SetupError),
     /// The WebSocket transport's configuration is invalid.
+    #[cfg(feature = "_ws")]
     #[error(transparent)]
     Links(#[from] SetupError),
     /// A certificate or private key cannot be used.
+    #[cfg(feature = "_ws")]
     #[error(transparent)]
     Tls(#[from] TlsError),
     /// The cluster's configuration is invalid or, with [`Error::Storage`], the store is damaged or not this seat's.

@@ -120,7 +120,7 @@ impl LogStorage {
     }
 
     /// A flag that is set while the disk is full. It can be read during a batch.
-    #[cfg(feature = "_ws")]
+    #[cfg(feature = "_native")]
     pub(crate) fn full_flag(&self) -> std::sync::Arc<std::sync::atomic::AtomicBool> {
         self.worker.shortage.is_full.clone()
     }

@@ -5,7 +5,7 @@ pub mod javascript;
 pub mod versions;
 
 use crate::fuzz;
-use crate::run::{all_errors, cargo, cargo_command, command, run};
+use crate::run::{all_errors, cargo, cargo_command, command, output, run};
 use crate::rust_tabs;
 use crate::tools::setup::{self, WASI, WASM};
 use crate::tools::{ACTIONLINT, CARGO_DENY};
@@ -24,6 +24,12 @@ pub(crate) const PUBLIC: [&str; 7] = [
 /// Unlike `--all-targets`, this includes the tests that plain `cargo test` leaves out. `--benches` adds the unit tests.
 const ALL_TARGETS: &[&str] = &["--workspace", "--lib", "--bins", "--examples", "--benches", "--test", "*"];
 
+/// The crate as an application with its own swarm has it.
+const BEHAVIOUR: &[&str] = &["-p", "paxoskv", "--no-default-features", "--features", "libp2p-behaviour,disk"];
+
+/// Parts of the names of crates that [`BEHAVIOUR`] must not bring.
+const NOT_FOR_BEHAVIOUR: [&str; 4] = ["axum", "hickory", "mdns", "rustls"];
+
 /// Checks the dependencies against the RustSec database, which it downloads.
 ///
 /// # Errors
@@ -35,7 +41,7 @@ pub fn advisories() -> Result<(), String> {
 }
 
 /// The lints with many dependencies of their own: the benchmark clients of other systems, libp2p for browsers, and
-/// the build of `cargo demo`.
+/// the builds of `cargo demo` and of the libp2p behaviour alone.
 pub(crate) fn more_lints() -> Result<(), String> {
     let others = "--features=paxoskv-bench/others";
     let libp2p = [
@@ -54,6 +60,7 @@ pub(crate) fn more_lints() -> Result<(), String> {
         documentation(&[others]),
         clippy(&libp2p),
         clippy(&demo),
+        clippy(BEHAVIOUR),
     ])
 }
 
@@ -66,10 +73,23 @@ pub(crate) fn formatting() -> Result<(), String> {
     all_errors([cargo(&["fmt", "--all", "--check"]), consumer, fuzz::check()])
 }
 
-/// Checks licences, bans and sources by `deny.toml`.
+/// Checks licences, bans and sources by `deny.toml`, and what the libp2p behaviour depends on.
 pub(crate) fn dependencies() -> Result<(), String> {
     cargo(&["fetch", "--locked", "--quiet"])?;
-    run(command(CARGO_DENY.need()?).args(["--locked", "--offline", "check", "licenses", "bans", "sources"]))
+    let deny = ["--locked", "--offline", "check", "licenses", "bans", "sources"];
+    all_errors([behaviour_is_small(), run(command(CARGO_DENY.need()?).args(deny))])
+}
+
+fn behaviour_is_small() -> Result<(), String> {
+    let tree = ["tree", "--locked", "--offline", "--edges", "normal,build", "--prefix", "none"];
+    let crates = output(cargo_command().args(tree).args(BEHAVIOUR)).ok_or("`cargo tree` failed")?;
+    let mut names = crates.lines().filter_map(|line| line.split(' ').next());
+    match names.find(|name| NOT_FOR_BEHAVIOUR.iter().any(|part| name.contains(part))) {
+        Some(name) => {
+            Err(format!("the feature `libp2p-behaviour` brings {name}: move it to `libp2p` or `ws`"))
+        }
+        None => Ok(()),
+    }
 }
 
 fn clippy(what: &[&str]) -> Result<(), String> {

@@ -9,7 +9,7 @@ const SIM: &str = "tests/sim";
 const INSTRUCTIONS: &str = "instructions";
 
 /// Examples that serve until they are killed. All others are run, and must succeed.
-const SERVERS: &[&str] = &["echo", "job", "service"];
+const SERVERS: &[&str] = &["echo", "job", "scheduler", "service"];
 
 /// `cargo xtask quick`: the core's unit tests, its scripted tests and some schedules.
 ///

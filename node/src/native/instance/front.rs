@@ -21,7 +21,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::native::running::refused;
+use crate::native::server::refused;
 use crate::native::{NativeNode, StartError};
 
 pub(super) struct Front {

@@ -1,0 +1,168 @@
+//! The options of a node's listen address and its WebSocket links, and how they are applied.
+
+use std::path::PathBuf;
+
+use axum::Router;
+use paxoskv_core::Seat;
+#[cfg(doc)]
+use paxoskv_core::Settings;
+use paxoskv_transport_ws::{Tls, WsConfig};
+use tokio::net::TcpListener;
+use tracing::Instrument;
+
+use super::addresses::{bind, default_address};
+use super::attempt::Attempt;
+use super::budget::Budget;
+use super::server::{ServerParts, Serving};
+use super::{Listen, NativeBuilder, NativeNode, StartError};
+
+impl NativeBuilder {
+    /// Starts the node on the current Tokio runtime, and waits until it has loaded its data.
+    ///
+    /// The node runs until it [leaves](NativeNode::leave) or its storage fails (see [`NativeNode::stopped`]). Dropping
+    /// the handle does not stop it.
+    ///
+    /// Dropping this future cancels the start. The next start of the same cluster and seat in this process waits until
+    /// the port and the directory are free again.
+    ///
+    /// # Errors
+    /// Returns a [`StartError`] if the configuration is invalid, or the listen address or data directory cannot be
+    /// used. That includes a directory that is damaged, or belongs to another seat or cluster. Unreachable peers are
+    /// not an error, because they may start later.
+    pub async fn start(self) -> Result<NativeNode, StartError> {
+        if self.peers.is_some() {
+            let attempt = Attempt::of(&self);
+            attempt.wait_for_cancelled().await;
+            return Box::pin(self.start_instance(&attempt)).instrument(attempt.span()).await;
+        }
+        Ok(self.start_parts().await?.0)
+    }
+
+    /// Makes the node one of several instances that all have the same settings, and share out the seats themselves.
+    ///
+    /// Give the instances' addresses as `host:port`, or one DNS name that resolves to all of them. A single IP address
+    /// or `localhost` gives a cluster of one. See `docs/operations/deploy.md`.
+    ///
+    /// ```no_run
+    /// # async fn example(secret: paxoskv::Secret) -> Result<(), Box<dyn std::error::Error>> {
+    /// let node = paxoskv::native("jobs").peers(["app1:7401", "app2:7401", "app3:7401"]).secret(secret).start().await?;
+    /// node.ready().await?; // the next instance may now stop
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// * The node listens on the first of these addresses that it can bind, or on [`listen`](Self::listen). With
+    ///   neither, it is an observer.
+    /// * The cluster is created once all listed instances have answered. Further instances are spares, which replace
+    ///   seats that stay away or [leave](NativeNode::leave).
+    /// * [`data`](Self::data) names a parent directory, which the instances of one machine can share.
+    /// * The default [settings](Self::settings) are [`Settings::for_peers`].
+    ///
+    /// [`start`](Self::start) refuses options that choose a role or other addresses, such as [`seat`](Self::seat) and
+    /// [`join`](Self::join), and libp2p.
+    pub fn peers(mut self, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.peers.get_or_insert_default().extend(addresses.into_iter().map(Into::into));
+        self
+    }
+
+    /// Sets the listen address, as `host:port`.
+    ///
+    /// Port 0 selects a free port, which [`NativeNode::address`] reports. By default, seat 1 listens on
+    /// `127.0.0.1:7401`, seat 2 on port 7402 and so on, and an observer does not listen.
+    pub fn listen(mut self, address: impl Into<String>) -> Self {
+        self.listen = Listen::Address(address.into());
+        self
+    }
+
+    /// Listens on an already bound socket.
+    pub fn listener(mut self, listener: TcpListener) -> Self {
+        self.listen = Listen::Listener(listener);
+        self
+    }
+
+    /// Requires TLS on the listen address, with a certificate chain and a private key from PEM files.
+    ///
+    /// The files are reloaded when they change. The node also offers HTTP/2, advertises `wss://`, and uses TLS to
+    /// [`join`](Self::join) addresses without a scheme. See `docs/operations/network.md`.
+    pub fn tls(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        self.certificate = Some((certificate.into(), key.into()));
+        self
+    }
+
+    /// Trusts the certificates in a PEM file besides the system's. Defaults to the node's own [chain](Self::tls).
+    ///
+    /// The file is reloaded when it changes. The node uses TLS to [`join`](Self::join) addresses without a scheme.
+    pub fn ca_file(mut self, file: impl Into<PathBuf>) -> Self {
+        self.ca_file = Some(file.into());
+        self
+    }
+
+    /// Allows web pages from an origin, such as `https://example.org`, to connect. Call it once for each origin.
+    pub fn allow_origin(mut self, origin: impl Into<String>) -> Self {
+        self.links.allow_origins.push(origin.into());
+        self
+    }
+
+    /// Accepts requests addressed to a host name, such as `example.org`. Call it once for each name.
+    ///
+    /// IP addresses and `localhost` are always accepted.
+    pub fn allow_host(mut self, name: impl Into<String>) -> Self {
+        self.links.allow_hosts.push(name.into());
+        self
+    }
+
+    /// Serves the HTTP API on the node's listen address (see `docs/reference/http.md`).
+    ///
+    /// If the cluster has a secret, requests need a [pass](crate::pass) (access token).
+    #[cfg(feature = "_http")]
+    pub fn http(mut self) -> Self {
+        self.http = true;
+        self
+    }
+
+    /// Serves additional axum 0.8 routes on the node's listen address.
+    ///
+    /// Requests from other origins or to unknown host names are refused, as they are for links. See
+    /// [`allow_origin`](Self::allow_origin) and [`allow_host`](Self::allow_host).
+    pub fn routes(mut self, routes: Router) -> Self {
+        self.routes = self.routes.merge(routes);
+        self
+    }
+
+    pub(super) async fn bind(&mut self, seat: Option<Seat>) -> Result<Serving, StartError> {
+        Ok(match (std::mem::replace(&mut self.listen, Listen::Default), seat) {
+            (Listen::Listener(listener), _) => Serving::Own(listener),
+            (Listen::Address(address), _) => Serving::Own(bind(&address, self.secret.is_some()).await?),
+            (Listen::Shared(address, _), _) => Serving::Shared(address),
+            (Listen::Default, Some(seat)) => Serving::Own(bind(&default_address(seat), true).await?),
+            (Listen::Default, None) => Serving::Nothing,
+            #[cfg(feature = "libp2p-behaviour")]
+            (Listen::Nowhere, _) => Serving::Nothing,
+        })
+    }
+
+    pub(super) async fn load_tls(&self) -> Result<Tls, StartError> {
+        if let Listen::Shared(_, tls) = &self.listen {
+            return Ok(tls.clone());
+        }
+        let mut tls = Tls::default();
+        if let Some((chain, key)) = self.certificate.clone() {
+            tls = tls.with_certificate(chain, key).await?;
+        }
+        if let Some(file) = self.ca_file.clone() {
+            tls = tls.with_ca_file(file).await?;
+        }
+        Ok(tls)
+    }
+
+    pub(super) fn server_parts(&mut self, serving: Serving, tls: Tls, budget: Budget) -> ServerParts {
+        ServerParts {
+            serving,
+            links: budget.limit_ws(WsConfig { link: self.link_settings(), ..self.links.clone() }),
+            routes: std::mem::take(&mut self.routes),
+            tls,
+            budget,
+            #[cfg(feature = "_http")]
+            http: self.http.then(|| (self.secret.clone(), self.settings.max_value)),
+        }
+    }
+}
