@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use futures::StreamExt;
 use libp2p::multiaddr::Protocol;
@@ -14,7 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::peer::{ANY_PORT, LIMIT, eventually, observer};
-use crate::scheduler::{self, Job};
+use crate::scheduler::{self, DONE};
 
 const JOBS_PER_ROUND: usize = 4;
 
@@ -68,7 +67,7 @@ impl Deployment {
         let mut tasks = JoinSet::new();
         tasks.spawn(scheduler::poll(swarm, cluster.clone()));
         tasks.spawn(async move {
-            let run = |job: String| std::future::ready(_ = ran.lock().unwrap().insert(job));
+            let run = |job: &str| _ = ran.lock().unwrap().insert(job.to_owned());
             let error =
                 tokio::try_join!(scheduler::lead(&cluster, &name), scheduler::work(&cluster, &name, run));
             eprintln!("{name} has stopped: {error:?}");
@@ -98,16 +97,14 @@ impl Deployment {
     async fn submit(&self, at: &Instance, round: usize) {
         for job in 0..JOBS_PER_ROUND {
             let submitted = scheduler::submit(at.node.cluster().clone(), format!("{round}.{job}"));
-            timeout(LIMIT, submitted).await.unwrap();
+            timeout(LIMIT, submitted).await.unwrap().unwrap();
         }
     }
 
     async fn until_done(&self, at: &Instance, count: usize) {
-        let jobs = at.node.cluster().watch_map::<Job>("jobs/").timeout(LIMIT).await.unwrap();
-        eventually("the jobs", async || {
-            jobs.snapshot().values().filter(|job| **job == Job::Done).count() == count
-        })
-        .await;
+        let jobs = at.node.cluster().watch_map::<String>("jobs/").timeout(LIMIT).await.unwrap();
+        eventually("the jobs", async || jobs.snapshot().values().filter(|job| *job == DONE).count() == count)
+            .await;
         assert_eq!(*self.ran.lock().unwrap(), jobs.snapshot().keys().cloned().collect());
     }
 }
@@ -165,11 +162,7 @@ async fn finishes_its_jobs_through_a_relay_with_the_default_limits() {
     let address = listen(&mut relay, ANY_PORT.parse().unwrap()).await;
     relay.add_external_address(address.clone());
     let circuit = address.with(Protocol::P2p(*relay.local_peer_id())).with(Protocol::P2pCircuit);
-    tokio::spawn(relay.for_each(async |event| {
-        if let SwarmEvent::Behaviour(e) = event {
-            eprintln!("RELAY {}", &format!("{e:?}")[..18])
-        }
-    }));
+    tokio::spawn(relay.for_each(async |_| {}));
 
     let deployment = Deployment::new();
     let mut seats = deployment.start_seats(&circuit).await;

@@ -28,6 +28,9 @@ const STAGGER: Duration = Duration::from_millis(50);
 /// The longest time between dials through a relay that is no member. Such relays limit the rate of circuits.
 const FOREIGN_RETRY: Duration = Duration::from_secs(60);
 
+/// The backoff of such dials starts as if this many had failed, because failed ones count towards that rate too.
+const FOREIGN_HEAD_START: u32 = 4;
+
 /// The longest time between dials of a peer that has taken over an announced address.
 const SUCCESSOR_RETRY: Duration = Duration::from_secs(600);
 
@@ -118,6 +121,8 @@ struct Target {
     /// Consecutive failures of any kind, and those of links since the last redial.
     failures: u32,
     failed_links: u32,
+    /// Whether a redial waits for this node's own announcement.
+    awaits_announcement: bool,
 }
 
 /// See the [module](self).
@@ -216,6 +221,7 @@ impl Target {
         let before = std::mem::replace(&mut self.covered, covered);
         if covered < before {
             self.restart(now.max(self.paused_until));
+            self.book().into_iter().for_each(|book| (book.due, book.failures) = (now, 0));
         } else if covered > before {
             self.needs_relay &= covered != Some(Path::Direct);
             let served = self.routes.iter_mut().filter(|route| Some(route.path) <= covered);
@@ -223,9 +229,23 @@ impl Target {
         }
     }
 
+    fn book(&mut self) -> Option<&mut Route> {
+        self.routes.iter_mut().find(|route| route.origin == Origin::Book)
+    }
+
+    /// Leaves the book alone, which follows the failures of the other routes.
     fn restart(&mut self, at: Duration) {
-        for (route, rank) in self.routes.iter_mut().zip(0..) {
+        for (route, rank) in self.routes.iter_mut().filter(|route| route.origin != Origin::Book).zip(0..) {
             (route.due, route.failures) = (at + STAGGER * rank, route.failures.min(1));
+        }
+    }
+
+    fn redial(&mut self, now: Duration) {
+        (self.paused_until, self.failed_links) = (now, 0);
+        self.restart(now);
+        // Over QUIC, a retry that began while the peer was down stalls until its next retransmission.
+        if let Some(first) = self.routes.first_mut().filter(|_| self.failures > 0) {
+            first.attempt = Attempt::None;
         }
     }
 
@@ -293,12 +313,16 @@ impl Targets {
             needs_relay: false,
             failures: 0,
             failed_links: 0,
+            awaits_announcement: false,
         });
         let is_new = target.routes.is_empty();
         target.add(now, way.clone(), origin, self.count);
         if let Some(route) = target.routes.iter_mut().find(|route| route.way == way) {
             route.is_announced |= is_announced;
             route.is_given |= !is_announced && origin == Origin::Trusted;
+        }
+        if is_announced && std::mem::take(&mut target.awaits_announcement) && target.covered.is_none() {
+            target.redial(now);
         }
         if is_new && self.uses_book && peer.is_some() {
             target.routes.push(Route::new(Multiaddr::empty(), Origin::Book, 0, now));
@@ -338,10 +362,9 @@ impl Targets {
     }
 
     pub(super) fn book_changed(&mut self, now: Duration, peer: PeerId) {
-        let routes = self.targets.get_mut(&Key::Peer(peer)).into_iter().flat_map(|target| &mut target.routes);
-        routes
-            .filter(|route| route.origin == Origin::Book)
-            .for_each(|route| (route.due, route.failures) = (now, 0));
+        if let Some(book) = self.targets.get_mut(&Key::Peer(peer)).and_then(Target::book) {
+            (book.due, book.failures) = (now, 0);
+        }
     }
 
     pub(super) fn trusted(&self) -> impl Iterator<Item = Option<PeerId>> {
@@ -368,11 +391,11 @@ impl Targets {
             if target.origin < Origin::Trusted || is_named || target.covered(connections).is_some() {
                 continue;
             }
-            (target.paused_until, target.failed_links) = (now, 0);
-            target.restart(now);
-            // Over QUIC, a retry that began while the peer was down stalls until its next retransmission.
-            if let Some(first) = target.routes.first_mut().filter(|_| target.failures > 0) {
-                first.attempt = Attempt::None;
+            // Another seat's start is not worth a circuit. This node's own start is followed by its announcement.
+            target.awaits_announcement = target.routes.iter().any(|route| route.is_announced)
+                && target.routes.iter().all(|route| route.is_foreign(connections));
+            if !target.awaits_announcement {
+                target.redial(now);
             }
         }
     }
@@ -455,7 +478,9 @@ impl Targets {
         let route = &mut target.routes[index];
         let pause = match covered {
             _ if is_itself || Some(route.path) <= covered => pauses.jittered(RECHECK),
-            _ if route.is_foreign(connections) => pauses.doubled(route.failures, FOREIGN_RETRY),
+            _ if route.is_foreign(connections) => {
+                pauses.doubled(route.failures.saturating_add(FOREIGN_HEAD_START), FOREIGN_RETRY)
+            }
             None if index == 0 => pauses.backoff(route.failures),
             _ => pauses.slow_backoff(route.failures),
         };
@@ -469,6 +494,10 @@ impl Targets {
             return Some(Failed { is_first, ..target.failed(key, &target.routes[index]) });
         }
         target.needs_relay |= route.path == Path::Direct && covered != Some(Path::Direct);
+        if route.failures == 1 && route.is_foreign(connections) {
+            // The book probably names the same relay.
+            target.book().into_iter().for_each(|book| book.due = now + pause * 2);
+        }
         let mut direct = target.routes.iter().filter(|route| route.path == Path::Direct);
         if covered.is_some() || direct.any(|route| route.failures == 0) {
             return None;

@@ -390,3 +390,32 @@ fn a_resting_peer_gets_a_link_only_when_woken() {
     world.schedule.wake_all(world.now);
     assert_eq!(world.schedule.take_openings(world.now), [(peer, id)]);
 }
+
+#[test]
+fn a_stopped_node_costs_few_circuits_of_a_foreign_relay() {
+    let (mut world, peer) = (World::new(0, 256), PeerId::random());
+    let circuit = circuit_through(PeerId::random(), &way(999));
+    world.schedule.use_address_book();
+    world.network.extend([(circuit.clone(), End::Rejected), (Multiaddr::empty(), End::Rejected)]);
+    world.announce(Some(peer), circuit, Origin::Trusted);
+    world.pass(seconds(2));
+    assert!(world.dialled.len() <= 3, "{:?}", world.dialled);
+    world.pass(seconds(5));
+    assert!(world.dialled.contains(&Multiaddr::empty()));
+}
+
+#[test]
+fn only_its_own_start_ends_a_nodes_backoff_at_a_foreign_relay() {
+    let (mut world, peer) = (World::new(0, 256), PeerId::random());
+    let address = Address { peer: Some(peer), way: circuit_through(PeerId::random(), &way(999)) };
+    world.network.insert(address.way.clone(), End::Rejected);
+    world.schedule.announce(world.now, address.clone());
+    world.pass(2 * STEP);
+    world.network.insert(address.way.clone(), End::Peer(peer));
+    world.schedule.redial(world.now);
+    world.pass(2 * STEP);
+    assert_eq!(world.dialled.len(), 1);
+    world.schedule.announce(world.now, address);
+    world.pass(2 * STEP);
+    assert_eq!(world.schedule.link_to(&peer), Some(Path::Relayed));
+}
