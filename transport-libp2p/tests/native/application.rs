@@ -17,8 +17,8 @@ use crate::help::{PATIENCE, TCP, secret};
 
 #[derive(NetworkBehaviour)]
 pub struct All {
-    ping: ping::Behaviour,
-    identify: identify::Behaviour,
+    ping: Toggle<ping::Behaviour>,
+    identify: Toggle<identify::Behaviour>,
     client: relay::client::Behaviour,
     server: Toggle<relay::Behaviour>,
     pub paxoskv: Toggle<Behaviour>,
@@ -38,13 +38,21 @@ pub struct Options {
     pub secret: &'static str,
     pub link: LinkSettings,
     pub idle_timeout: Duration,
+    /// Omits ping and identify, whose streams keep a new connection alive and use up a circuit.
+    pub is_quiet: bool,
     /// Makes the swarm a relay.
     pub relay: Option<relay::Config>,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { secret: "secret", link: quick_retries(), idle_timeout: 10 * PATIENCE, relay: None }
+        Self {
+            secret: "secret",
+            link: quick_retries(),
+            idle_timeout: 10 * PATIENCE,
+            is_quiet: false,
+            relay: None,
+        }
     }
 }
 
@@ -66,6 +74,8 @@ impl Options {
         let peer = key.public().to_peer_id();
         let ping = ping::Behaviour::new(ping::Config::new().with_interval(Duration::from_millis(50)));
         let identify = identify::Behaviour::new(identify::Config::new("/test/1".into(), key.public()));
+        let (ping, identify) = (!self.is_quiet).then_some((ping, identify)).unzip();
+        let (ping, identify) = (ping.into(), identify.into());
         let (server, paxoskv) =
             (self.relay.map(|config| relay::Behaviour::new(peer, config)).into(), paxoskv.into());
         let builder = libp2p::SwarmBuilder::with_existing_identity(key).with_tokio();

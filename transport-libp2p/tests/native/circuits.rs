@@ -9,7 +9,7 @@ use paxoskv_core::transport::{CloseReason, Event, LinkId};
 use paxoskv_links::testing::Observed;
 use paxoskv_transport_libp2p::Libp2pTransport;
 
-use crate::application::{AllEvent, Application, Options, member};
+use crate::application::{AllEvent, Application, Options};
 use crate::help::assert_says;
 
 /// Two linked members. The first has dialled.
@@ -27,7 +27,8 @@ async fn relayed(max_circuit_bytes: u64) -> Relayed {
     let relay = relay.start(Keypair::generate_ed25519(), None).await;
     let address = relay.address.clone();
     relay.tell(|swarm| swarm.add_external_address(address));
-    let ((one, mut at_one), (mut two, mut at_two)) = (member("secret").await, member("secret").await);
+    let member = || Options { is_quiet: true, ..Options::default() }.member();
+    let ((one, mut at_one), (mut two, mut at_two)) = (member().await, member().await);
     let circuit = relay.address.clone().with(Protocol::P2p(relay.peer)).with(Protocol::P2pCircuit);
     two.tell(|swarm| _ = swarm.listen_on(circuit).unwrap());
     let address = two.until(|event| match event {

@@ -12,6 +12,7 @@ use paxoskv_core::transport::CloseReason;
 use paxoskv_links::LinkSettings;
 use paxoskv_links::testing::quick_retries;
 use paxoskv_transport_libp2p::Event;
+use tokio::time::timeout;
 
 use crate::application::{AllEvent, Application, Options, member};
 use crate::help::{Node, PATIENCE, TCP, assert_says, quick};
@@ -25,11 +26,12 @@ async fn until_declined(application: &mut Application) {
 
 #[tokio::test]
 async fn links_with_an_idle_timeout_of_zero() {
-    let options = || Options { idle_timeout: Duration::ZERO, ..Options::default() };
+    let options = || Options { idle_timeout: Duration::ZERO, is_quiet: true, ..Options::default() };
     let ((mut one, mut at_one), (two, mut at_two)) = (options().member().await, options().member().await);
     one.connect(&two.address).await;
     let (link, _) = (at_one.up().await, at_two.up().await);
-    one.pings_on().await;
+    at_one.transport.send(link, b"hello".to_vec());
+    assert_eq!(at_two.frame().await.1, b"hello");
 
     drop(at_two);
     at_one.down(link).await;
@@ -43,7 +45,7 @@ async fn dials_an_address_that_the_application_adds() {
     at_one.unreachable().await;
     let (peer, address) = (two.peer, two.address.clone());
     one.tell(move |swarm| swarm.add_peer_address(peer, address));
-    at_one.up().await;
+    timeout(PATIENCE, at_one.up()).await.expect("a link");
 }
 
 #[tokio::test]
