@@ -1,5 +1,5 @@
 //! Nodes in an application's libp2p swarm.
-#![allow(clippy::unwrap_used)]
+#![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod faults;
 mod peer;

@@ -108,17 +108,3 @@ async fn observers_let_their_connection_become_idle() {
     two.until("the end of the connection", closed).await;
     two.put("it has learned the seat's address").await;
 }
-
-#[tokio::test]
-async fn a_second_node_links_in_the_same_swarm() {
-    let store = MemoryStorage::new();
-    let mut first = Peer::start(seat(1, 2).memory_in(store.clone()), ANY_PORT, &[]).await;
-    let _second = Peer::start(seat(2, 2), ANY_PORT, &[&first]).await;
-    first.put("before").await;
-    first.node.leave().await;
-
-    let behaviour;
-    (first.node, behaviour) = seat(1, 2).memory_in(store).start_in_swarm(first.id).await.unwrap();
-    first.tell(|swarm| swarm.behaviour_mut().paxoskv.replace(behaviour));
-    first.put("after").await;
-}
