@@ -7,7 +7,7 @@ use libp2p::multiaddr::Protocol;
 use libp2p::swarm::ConnectionId;
 use libp2p::{Multiaddr, PeerId, relay};
 
-use super::handler::Framing;
+use super::framing::Framing;
 use super::report::StreamReply;
 use crate::address::is_relayed;
 

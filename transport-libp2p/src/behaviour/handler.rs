@@ -20,33 +20,12 @@ use libp2p::swarm::{ConnectionHandlerEvent, StreamUpgradeError, SubstreamProtoco
 use paxoskv_links::runtime::Sleep;
 
 use super::connection::Facts;
+use super::framing::Framing;
 use super::succession::{Legacy, Owner};
 
 /// Replaces libp2p's limit for negotiating a stream, so that late replies count. A handshake has a shorter limit, which
 /// follows the connection's round trip.
 pub(crate) const NEGOTIATION_CEILING: Duration = Duration::from_secs(80);
-
-/// What a stream carries.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Framing {
-    /// A whole link.
-    Plain,
-    /// A part of a link that moves from circuit to circuit.
-    Spliced,
-    /// The same for a link that also survives the loss of a circuit.
-    Resumable,
-}
-
-/// Its protocol ID.
-impl AsRef<str> for Framing {
-    fn as_ref(&self) -> &str {
-        match self {
-            Self::Plain => "/paxoskv/1",
-            Self::Spliced => "/paxoskv/spliced/1",
-            Self::Resumable => "/paxoskv/spliced/2",
-        }
-    }
-}
 
 /// The framings to negotiate, in order of preference.
 #[derive(Clone, Copy, Debug)]

@@ -12,7 +12,8 @@ use paxoskv_links::Failure;
 use paxoskv_links::runtime::Instant;
 
 use super::connection::{Connection, Facts, Incoming};
-use super::handler::{Framing, FromHandler, Handler, Open, ToHandler};
+use super::framing::Framing;
+use super::handler::{FromHandler, Handler, Open, ToHandler};
 use super::opened::Opened;
 use super::report::{Circuit, Link, StreamEnd};
 use super::succession::Legacy;

@@ -11,7 +11,7 @@ use paxoskv_links::link::{carry, shake_hands};
 use paxoskv_links::runtime::{Instant, sleep_until, timeout};
 use paxoskv_links::{Failure, Handshake, LinkEnd};
 
-use super::handler::Framing;
+use super::framing::Framing;
 use super::hub::{About, Hub};
 use super::opened::Opened;
 use super::report::{Link, Report, StreamEnd};

@@ -5,7 +5,7 @@
 //! | `transport` | The handle that the core polls |
 //! | `hub` | The state that the handle, the behaviour and the links' tasks share |
 //! | `hooks`, `requests`, `outcomes` | The calls from the swarm, the node and the links' tasks |
-//! | `connection`, `handler`, `stream` | One connection, and how its streams open and end |
+//! | `connection`, `handler`, `framing`, `stream` | One connection, and how its streams open and end |
 //! | `link`, `opened`, `report` | A link's task, its input, and its reports to the behaviour |
 //! | `advertised`, `review` | This node's addresses, and the seats' peer IDs |
 //! | `circuits`, `splice`, `splices`, `chunks`, `backlog` | Links through relays that limit each circuit |
@@ -17,6 +17,7 @@ mod backlog;
 mod chunks;
 mod circuits;
 mod connection;
+mod framing;
 mod handler;
 mod hooks;
 mod hub;

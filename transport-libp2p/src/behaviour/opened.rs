@@ -6,7 +6,7 @@ use libp2p::Multiaddr;
 use paxoskv_links::runtime::Instant;
 
 use super::circuits::Limit;
-use super::handler::Framing;
+use super::framing::Framing;
 use super::report::Link;
 
 /// A stream that is ready for the handshake.

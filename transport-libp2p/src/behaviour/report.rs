@@ -8,7 +8,7 @@ use paxoskv_core::transport::CloseReason;
 use paxoskv_links::{Failure, LinkEnd, Redial};
 use tokio::sync::{mpsc, oneshot};
 
-use super::handler::Framing;
+use super::framing::Framing;
 use super::stream::Stream;
 use crate::schedule::{Outcome, Path};
 

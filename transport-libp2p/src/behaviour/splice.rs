@@ -40,7 +40,7 @@ use paxoskv_links::runtime::{Instant, sleep_until, spawn, timeout};
 use tokio::sync::Notify;
 
 use super::chunks::{CHUNK, Chunks, OVERHEAD, Stop};
-use super::handler::Framing;
+use super::framing::Framing;
 use super::hub::Hub;
 use super::opened::Opened;
 use super::report::{Circuit, Report};

@@ -1,0 +1,23 @@
+//! The protocols of a link's streams.
+
+/// What a stream carries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Framing {
+    /// A whole link.
+    Plain,
+    /// A part of a link that moves from circuit to circuit.
+    Spliced,
+    /// The same for a link that also survives the loss of a circuit.
+    Resumable,
+}
+
+/// Its protocol ID.
+impl AsRef<str> for Framing {
+    fn as_ref(&self) -> &str {
+        match self {
+            Self::Plain => "/paxoskv/1",
+            Self::Spliced => "/paxoskv/spliced/1",
+            Self::Resumable => "/paxoskv/spliced/2",
+        }
+    }
+}
