@@ -12,6 +12,7 @@ mod native {
 
     use tokio::runtime::Handle;
     pub use tokio::time::{Instant, Sleep, interval, sleep_until, timeout, timeout_at};
+    use tracing::Instrument;
 
     /// A handle to the Tokio runtime, usable from code that is polled outside it.
     #[derive(Clone, Debug)]
@@ -24,9 +25,9 @@ mod native {
             Handle::try_current().map(Self).ok()
         }
 
-        /// Spawns a task.
+        /// Spawns a task in the current span, so that its log lines name their node.
         pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-            self.0.spawn(task);
+            self.0.spawn(task.in_current_span());
         }
 
         /// Returns a future that completes after `pause`.
@@ -36,9 +37,9 @@ mod native {
         }
     }
 
-    /// Spawns a task on the current runtime.
+    /// Spawns a task on the current runtime, and in the current span.
     pub fn spawn(task: impl Future<Output = ()> + Send + 'static) {
-        tokio::spawn(task);
+        tokio::spawn(task.in_current_span());
     }
 }
 

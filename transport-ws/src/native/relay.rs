@@ -10,6 +10,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use futures::stream::{SplitSink, SplitStream};
 use futures::{SinkExt, StreamExt};
+use paxoskv_links::runtime::spawn;
 use paxoskv_links::{CloseCode, Goodbye};
 use tokio::pin;
 use tokio::sync::oneshot;
@@ -40,7 +41,7 @@ pub(super) async fn wait(
         return Err(overloaded(&hub, "this relay has no free slots"));
     };
     let (answer, upgraded) = admitted.grant();
-    tokio::spawn(async move {
+    spawn(async move {
         if let Some(socket) = open(&hub, upgraded).await {
             wait_for_dialer(&hub, name, socket).await;
         }
@@ -60,7 +61,7 @@ pub(super) async fn dial(
         return Err(denied(StatusCode::SERVICE_UNAVAILABLE, "no node with that name is at this relay"));
     };
     let (answer, upgraded) = admitted.grant();
-    tokio::spawn(async move {
+    spawn(async move {
         if let Some(socket) = open(&hub, upgraded).await
             && let Err(socket) = waiting.send(socket)
         {

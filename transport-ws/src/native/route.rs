@@ -9,6 +9,7 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use axum::routing::get;
 use paxoskv_links::Failure;
+use paxoskv_links::runtime::spawn;
 
 use super::hub::{Hub, Path};
 use super::link::{Ready, establish, run};
@@ -49,7 +50,7 @@ async fn upgrade(State(hub): State<Arc<Hub>>, mut request: Request) -> Result<Re
     if let Some(ip) = connection.and_then(|at| at.peer.ip().to_string().parse().ok()) {
         answer.headers_mut().insert(OBSERVED_IP, ip);
     }
-    tokio::spawn(async move {
+    spawn(async move {
         let ready = tokio::select! {
             ready = accept(&hub, upgraded, connection.map(|at| at.peer)) => ready,
             () = eviction.wait() => None,

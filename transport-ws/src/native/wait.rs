@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use paxoskv_links::Failure;
+use paxoskv_links::runtime::spawn;
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::Message;
@@ -36,7 +37,7 @@ pub(super) async fn wait(hub: Arc<Hub>, relay: Address, mut kept: watch::Receive
         match came {
             Ok(Some(socket)) => {
                 failures = 0;
-                tokio::spawn(accept(Arc::clone(&hub), socket));
+                spawn(accept(Arc::clone(&hub), socket));
                 continue;
             }
             Ok(None) => {}

@@ -14,6 +14,7 @@ use std::time::Duration;
 use axum::Router;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
+use tracing::Instrument;
 
 use super::capacity::ThrottledLog;
 use super::tls::Tls;
@@ -75,7 +76,7 @@ impl Server {
     pub async fn serve(self, listener: TcpListener, router: Router) {
         let slots = Slots::new(self.max_connections, self.max_idle, self.max_unread);
         let (mut connections, failures) = (JoinSet::new(), ThrottledLog::default());
-        connections.spawn(self.tls.clone().monitor());
+        connections.spawn(self.tls.clone().monitor().in_current_span());
         loop {
             // Reap finished connection tasks.
             while connections.try_join_next().is_some() {}
@@ -92,7 +93,7 @@ impl Server {
             let Ok(local) = tcp.set_nodelay(true).and_then(|()| tcp.local_addr()) else { continue };
             let Some(slot) = slots.admit().await else { continue };
             let client = Client::new(Connection { local, peer }, router.clone(), slot);
-            connections.spawn(client.run(tcp, self.tls.clone()));
+            connections.spawn(client.run(tcp, self.tls.clone()).in_current_span());
         }
     }
 }

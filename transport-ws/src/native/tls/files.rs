@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
+use paxoskv_links::runtime::spawn;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use tokio::sync::Notify;
@@ -108,7 +109,7 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
         let loaded = Arc::new(Self { value, failure: Mutex::default() });
         // A pipe can be read only once.
         if paths.iter().all(|path| path.is_file()) {
-            tokio::spawn(Self::follow(Arc::downgrade(&loaded), paths, files, parse));
+            spawn(Self::follow(Arc::downgrade(&loaded), paths, files, parse));
         }
         Ok(loaded)
     }
