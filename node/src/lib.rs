@@ -11,7 +11,7 @@
 //! | Take a lock | [`Cluster::lock`], which gives a [`LockGuard`](recipes::LockGuard) |
 //! | Elect a leader, or register a unique name | [`Cluster::election`], [`Cluster::register`] |
 //! | Tie keys to a node's lifetime, or to a TTL | [`Cluster::session`], [`Cluster::open_session`] |
-//! | Operate the cluster | [`Cluster::status`], [`Cluster::resize`], [`Cluster::backup`] |
+//! | Operate the cluster | [`Cluster::status`], [`Cluster::resize`], [`Cluster::backup`], [`Cluster::upgrade`] |
 //! | Test failover | [`testing::TestCluster`] |
 //!
 //! # Write keys and take a lock
@@ -109,11 +109,11 @@ pub use paxoskv_core::{
     CreateBucket, DropBucket, Effect, Entry, Epoch, Erase, ErasePrefix, EraseReport, Erasure, Error, Expiry,
     Found, Generation, Get, GetOr, Incarnation, IntoKey, IntoValue, Key, KeyId, KeyVersion, Keys, Lease,
     Listed, Loss, Malformed, Messages, Monitor, NoTimer, NodeId, OpenSession, Opening, Owner, PrefixEvent,
-    PrefixMap, Put, Received, RegisterKey, Registration, RequestId, Roster, SavedKey, Seat, SeatState,
-    SeatStatus, SendMessage, Session, SessionCall, SessionId, SessionInfo, SessionState, Settings, Stamp,
-    State, Status, StatusCall, Statuses, Storage, StoreId, Swap, SwapId, Timer, Transport, Update, UpdateIf,
-    Usage, Value, WallClock, Watch, WatchMap, WatchPrefix, Watched, WithQuorum, codec, memory, recipes,
-    replica::Contents, transport,
+    PrefixMap, Put, Received, RegisterKey, Registration, RequestId, Roster, SavedKey, Seat, SeatRelease,
+    SeatState, SeatStatus, SendMessage, Session, SessionCall, SessionId, SessionInfo, SessionState, Settings,
+    Stamp, State, Status, StatusCall, Statuses, Storage, StoreId, Swap, SwapId, Timer, Transport, Update,
+    UpdateIf, Upgrade, UpgradeCall, Usage, Value, WallClock, Watch, WatchMap, WatchPrefix, Watched,
+    WithQuorum, codec, memory, recipes, replica::Contents, transport,
 };
 #[cfg(feature = "_native")]
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret, ticket};

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use paxoskv_core::codec::{Head, Writer};
 use paxoskv_core::{
-    BucketKind, Chosen, Error, Expiry, Found, Generation, Key, Listed, Loss, PrefixEvent, SeatState,
-    SeatStatus, SessionId, State, Status, Usage, Value,
+    BucketKind, Chosen, Error, Expiry, Found, Generation, Key, Listed, Loss, NodeId, PrefixEvent,
+    SeatRelease, SeatState, SeatStatus, SessionId, State, Status, Upgrade, Usage, Value,
 };
 use wasm_bindgen::JsValue;
 
@@ -95,6 +95,7 @@ plain! {
     Raw<'_>: |raw, w| w.raw(raw.0);
     Value: |value, w| w.raw(value.cbor());
     Generation: |generation, w| w.uint(generation.0);
+    NodeId: |id, w| w.text(&id.to_string());
     SessionId: |id, w| w.text(&id.to_string());
     BucketKind: |kind, w| w.text(if *kind == BucketKind::Plain { "plain" } else { "droppable" });
     Loss: |loss, w| w.text(if *loss == Loss::Ended { "ended" } else { "suspended" });
@@ -193,20 +194,40 @@ fn state(w: &mut Writer, key: Option<&Key>, State { generation, found }: &State)
     entry(w, &all[usize::from(key.is_none())..4 - usize::from(found.is_none())], found.as_ref());
 }
 
-impl Plain for SeatStatus {
+impl Plain for SeatState {
     fn write(&self, w: &mut Writer) {
-        let state = match self.state {
+        w.text(match self {
             SeatState::Own => "self",
             SeatState::Connected => "connected",
             SeatState::Lost => "lost",
             SeatState::Empty => "empty",
             SeatState::Waiting => "waiting",
-        };
+        });
+    }
+}
+
+impl Plain for SeatRelease {
+    fn write(&self, w: &mut Writer) {
+        let Self { seat, state, version, is_upgraded, .. } = self;
+        let seat = u32::from(seat.get());
+        object(w, &[("seat", &seat), ("state", state), ("version", version), ("upgraded", is_upgraded)]);
+    }
+}
+
+impl Plain for Upgrade {
+    fn write(&self, w: &mut Writer) {
+        let Self { is_finished, seats, old_clients, .. } = self;
+        object(w, &[("finished", is_finished), ("seats", seats), ("oldClients", old_clients)]);
+    }
+}
+
+impl Plain for SeatStatus {
+    fn write(&self, w: &mut Writer) {
         object(
             w,
             &[
                 ("seat", &u32::from(self.seat.get())),
-                ("state", &state),
+                ("state", &self.state),
                 ("store", &self.store.map(|store| store.to_string())),
                 ("since", &self.since.map(|epoch| epoch.0)),
                 ("copied", &self.copied),

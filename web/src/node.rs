@@ -135,6 +135,12 @@ impl Node {
         let change = self.cluster.resize(seats).timeout(duration(timeout));
         Call::new(if needs_spares { change } else { change.without_spares() })
     }
+
+    /// Resolves to the state of the upgrade, which it first finishes if `finishes` is set.
+    pub fn upgrade(&self, finishes: bool, timeout: f64) -> Call {
+        let call = if finishes { self.cluster.finish_upgrade() } else { self.cluster.upgrade() };
+        Call::new(call.timeout(duration(timeout)))
+    }
 }
 
 #[wasm_bindgen]
@@ -409,13 +415,15 @@ impl Node {
         shared: bool,
         otherwise: Otherwise,
         timeout: f64,
+        limit: Option<u32>,
     ) -> Result<Claim, Thrown> {
         let lock = self.cluster.lock(name).held_by(Value::from_cbor(by)?).timeout(duration(timeout));
         let lock = if shared { lock.shared() } else { lock };
+        let lock = if let Some(holders) = limit { lock.limit(holders) } else { lock };
         Ok(Claim(Wanted::Lock(lock, otherwise)))
     }
 
-    /// Streams the current lock holders, or only the holders of shared locks if `shared` is set.
+    /// Streams the current lock holders, or only the holders of shared and counting locks if `shared` is set.
     pub fn locks(&self, shared: bool, timeout: f64, freshness: Freshness) -> Items {
         let holders = if shared { self.cluster.shared_locks() } else { self.cluster.locks() };
         listing::items(holders.timeout(duration(timeout)), freshness)
@@ -460,8 +468,10 @@ impl Node {
     }
 
     /// Resolves once `parties` participants have reached the barrier.
-    pub fn barrier(&self, name: String, parties: u32, timeout: f64) -> Call {
-        Call::new(self.cluster.barrier(name, parties).wait().timeout(duration(timeout)))
+    pub fn barrier(&self, name: String, parties: u32, timeout: f64, expires_in: Option<f64>) -> Call {
+        let barrier = self.cluster.barrier(name, parties);
+        let barrier = if let Some(time) = expires_in { barrier.expires_in(duration(time)) } else { barrier };
+        Call::new(barrier.wait().timeout(duration(timeout)))
     }
 
     /// Prepares the registration of a name.

@@ -180,6 +180,7 @@ async fn run(command: Command) -> Result<i32, Failure> {
         Command::Seats(shot) => oneshot::run(shot.op.into(), shot.connection).await,
         Command::Replace(shot) => oneshot::run(shot.op.into(), shot.connection).await,
         Command::Resize(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Upgrade(shot) => oneshot::run(shot.op.into(), shot.connection).await,
         Command::Bucket { command: BucketCommand::Create(shot) } => {
             oneshot::run(shot.op.into(), shot.connection).await
         }

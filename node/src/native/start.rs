@@ -84,7 +84,9 @@ impl NativeBuilder {
             join,
         };
         let builder = builder.settings(self.settings);
-        Ok((NativeNode::start(builder, parts)?.opened(attempt).await?, behaviour))
+        let node = NativeNode::start(builder, parts)?.opened(attempt).await?;
+        seat.inspect(|_| tracing::info!("running release {}", env!("CARGO_PKG_VERSION")));
+        Ok((node, behaviour))
     }
 
     fn is_in_swarm(&self) -> bool {

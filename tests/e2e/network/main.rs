@@ -271,7 +271,10 @@ fn two_machines_that_cannot_reach_one_another_meet_at_the_third() {
     assert_eq!(lab.json(1, &["put", "leader", "anna"])["won"], true);
     assert_eq!(lab.json(3, &["put", "leader", "bert"])["value"], "anna");
     let status = lab.json(3, &["status"]);
-    assert_eq!(status["seats"][0], json!({ "seat": 1, "state": "connected" }));
+    assert_eq!(
+        status["seats"][0],
+        json!({ "seat": 1, "state": "connected", "version": env!("CARGO_PKG_VERSION") })
+    );
     // A link through a relay lasts: what it may carry has no end, as the usual limit of 128 KiB would be.
     let started = Instant::now();
     for n in 0..60 {

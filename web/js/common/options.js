@@ -10,6 +10,9 @@ import { EXPECTED_VERSION, parseVersion } from "./versions.js";
 /** The most seats that a cluster can have. */
 export const SEATS = 31;
 
+/** The WebAssembly counts in 32 bits. */
+const MAX_COUNT = 2 ** 32 - 1;
+
 const isText = (value) => typeof value === "string" && !isBroken(value);
 const isWithin = (least, most) => (value) => Number.isInteger(value) && value >= least && value <= most;
 
@@ -65,6 +68,7 @@ const KINDS = {
   droppable: FLAG,
   // Locks.
   mode: kind('"exclusive" or "shared"', (value) => value === "exclusive" || value === "shared"),
+  limit: kind(`a whole number from 1 to ${MAX_COUNT}`, isWithin(1, MAX_COUNT)),
   ifAvailable: FLAG,
   steal: FLAG,
   by: TEXT,
@@ -156,7 +160,7 @@ export const seatNumber = (value, what) => argument(value, what, SEAT);
 export const version = (value, what) => argument(value, what, VERSION);
 
 /** An argument that must say how many there are. */
-export const count = (value, what) => argument(value, what, kind("a non-negative integer", isWithin(0, 2 ** 32 - 1)));
+export const count = (value, what) => argument(value, what, kind("a non-negative integer", isWithin(0, MAX_COUNT)));
 
 /** The id of a session: that of a `Session`, or a string without the tag of `held.js`. The node refuses what is no id. */
 export const sessionId = (session) => [session, session?.id].find((id) => typeof id === "string")?.split("#")[0] ?? "";

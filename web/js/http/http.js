@@ -130,6 +130,9 @@ class Client {
 }
 
 lacking(Client.prototype, {
-  calls: "owner createBucket dropBucket query barrier register whereis monitor send call replace resize".split(" "),
+  calls: [
+    ..."owner createBucket dropBucket query barrier register whereis monitor send call".split(" "),
+    ..."replace resize upgrade finishUpgrade".split(" "),
+  ],
   iterations: ["locks", "messages", "statuses"],
 });

@@ -93,8 +93,10 @@ async function tokenOfHolder(nodes, { kind, name }, signal) {
  * @param {number} allowed
  * @returns {Promise<Grant>}
  */
-function attempt(nodes, claim, { ttl, session, by, mode, steal, timeout, signal, isRenewed }, deadline, allowed) {
-  const parameters = { ...claim.parameters, ttl: time(ttl), session, by, shared: mode === "shared", steal };
+function attempt(nodes, claim, options, deadline, allowed) {
+  const { ttl, session, by, mode, limit: holders, steal, timeout, signal, isRenewed } = options;
+  const kind = { shared: mode === "shared", limit: holders, steal };
+  const parameters = { ...claim.parameters, ttl: time(ttl), session, by, ...kind };
   const started = performance.now();
   /** @type {(more?: Record<string, string>, longest?: number) => Promise<Grant>} */
   const send = (more, longest = allowed) => {
@@ -241,6 +243,9 @@ async function acquire(nodes, claim, options) {
  * @returns {Promise<LockOptions>}
  */
 async function reconcile({ steal, session, ttl, ...rest }, strict) {
+  if (rest.limit && (steal || rest.mode === "shared")) {
+    throw invalid('options.limit: cannot be used with steal or mode: "shared"');
+  }
   if (steal && rest.ifAvailable) steal = ignore(strict, "steal", "it cannot be used with ifAvailable");
   if (steal && rest.mode === "shared") steal = ignore(strict, "steal", 'it cannot be used with mode: "shared"');
   if (rest.ifAvailable && rest.wait) complain(strict, "options.wait: has no effect with ifAvailable");
@@ -260,9 +265,14 @@ async function reconcile({ steal, session, ttl, ...rest }, strict) {
 export async function lock(nodes, name, options, task) {
   if (typeof task !== "function") throw invalid("lock expects a function to call while the lock is held");
   options = await reconcile(options, nodes.strict);
-  const { mode = "exclusive", ifAvailable } = options;
+  const { limit = 1, ifAvailable } = options;
+  const mode = limit > 1 ? "shared" : (options.mode ?? "exclusive");
   const claim = claimOf("locks", name);
   const acquired = await acquire(nodes, claim, options).catch((error) => {
+    if (error?.status === 400 && error.message.includes("unknown field `limit`")) {
+      const detail = "this node's release has no locks with a limit: upgrade all nodes, and finish the upgrade";
+      throw new HttpError({ code: "Unsupported", detail }, error.status);
+    }
     // After an unanswered attempt, the lock may be taken by this very call.
     const isOwn = error?.outcomeUnknown && options.session === undefined;
     if (!ifAvailable || error?.code !== "Taken" || isOwn) throw error;

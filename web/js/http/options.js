@@ -10,7 +10,7 @@ import { HttpError, invalid } from "./request.js";
  * Checked options. Times are in milliseconds.
  *
  * @typedef {Partial<
- *   Record<"timeout" | "wait" | "ttl" | "expiresIn" | "from", number> &
+ *   Record<"timeout" | "wait" | "ttl" | "expiresIn" | "from" | "limit", number> &
  *   Record<"until", number | Date> &
  *   Record<"erasable" | "mutable" | "ifAvailable" | "steal" | "typed" | "throwOnLeave", boolean> &
  *   Record<"consistent" | "local" | "strict" | "changeTtl", boolean> &
@@ -20,6 +20,9 @@ import { HttpError, invalid } from "./request.js";
  * >} Options
  * @typedef {[expected: string, read: (value: any) => unknown]} Kind `read` returns `undefined` for a wrong value.
  */
+
+/** The most holders of a counting lock. */
+const MAX_LIMIT = 2 ** 32 - 1;
 
 const TIMED = "timeout signal";
 const KEY = `bucket ${TIMED}`;
@@ -41,7 +44,7 @@ const OPTIONS = {
   keys: `consistent local ${KEY}`,
   watch: "bucket from onQuorum signal",
   watchPrefix: "bucket onQuorum onReset signal",
-  lock: `mode ifAvailable by ${HOLD}`,
+  lock: `mode limit ifAvailable by ${HOLD}`,
   campaign: HOLD,
   leader: TIMED,
   openSession: `ttl ${TIMED}`,
@@ -119,6 +122,10 @@ const KINDS = {
   expiresIn: TIME,
   wait: [`true, or ${TIME[0]}`, (value) => (value === true ? Infinity : TIME[1](value))],
   from: ["a non-negative integer", (value) => (Number.isSafeInteger(value) && value >= 0 ? value : undefined)],
+  limit: [
+    `a whole number from 1 to ${MAX_LIMIT}`,
+    (value) => (Number.isInteger(value) && value >= 1 && value <= MAX_LIMIT ? value : undefined),
+  ],
   erasable: FLAG,
   mutable: FLAG,
   changeTtl: FLAG,

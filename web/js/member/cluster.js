@@ -218,8 +218,9 @@ export class Cluster extends Handle {
   }
 
   async barrier(name, parties, options) {
-    const { timeout, signal } = read("barrier", options, TIMED);
-    return this.#tab.request((core) => core.barrier(text(name, "name"), count(parties, "parties"), timeout), signal);
+    const { expiresIn, timeout, signal } = read("barrier", options, `expiresIn ${TIMED}`);
+    const wait = (core) => core.barrier(text(name, "name"), count(parties, "parties"), timeout, expiresIn);
+    return this.#tab.request(wait, signal);
   }
 
   async register(given, value, options) {
@@ -315,6 +316,14 @@ export class Cluster extends Handle {
     }
   }
 
+  async upgrade(options) {
+    return upgrade(this.#tab, false, read("upgrade", options, TIMED));
+  }
+
+  async finishUpgrade(options) {
+    return upgrade(this.#tab, true, read("finishUpgrade", options, TIMED));
+  }
+
   async status(options) {
     const [{ timeout, signal }, tab] = [read("status", options, TIMED), this.#tab];
     const asked = tab.informed;
@@ -338,6 +347,11 @@ export class Cluster extends Handle {
     this.#tab.leave();
     await this.#tab.closed;
   }
+}
+
+/** Reads the state of the upgrade, or finishes it. Both can be repeated. */
+async function upgrade(tab, finishes, limits) {
+  return tab.show(await timed(tab, limits, (core, left) => core.upgrade(finishes, left)), tab.node);
 }
 
 /** Where one seat decides alone, the new ones have to know all keys before the change. So this tab takes them, and waits a while for them. */

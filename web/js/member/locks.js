@@ -27,12 +27,14 @@ export async function lock(tab, given, options, task) {
   if (typeof options === "function") warnAllIgnored(task, "lock takes its options before the callback");
   if (typeof options === "function") [options, task] = [undefined, options];
   if (typeof task !== "function") throw invalid("lock: expected a callback function");
-  const checked = read("lock", options, "mode ifAvailable steal by ttl session timeout signal");
-  const { mode = "exclusive", ifAvailable, steal, by = true, ttl, session, ...timed } = checked;
+  const checked = read("lock", options, "mode limit ifAvailable steal by ttl session timeout signal");
+  const { mode: asked = "exclusive", limit, ifAvailable, steal, by = true, ttl, session, ...timed } = checked;
   const tenure = ttl === undefined && session === undefined ? undefined : { ttl, session };
   if (ifAvailable && steal) throw invalid("lock: steal cannot be used with ifAvailable");
-  if (steal && mode === "shared") throw invalid('lock: steal cannot be used with mode: "shared"');
-  const request = { name, mode, by, ifAvailable, steal, tenure };
+  if (steal && asked === "shared") throw invalid('lock: steal cannot be used with mode: "shared"');
+  if (limit && (steal || asked === "shared")) throw invalid('lock: limit cannot be used with steal or mode: "shared"');
+  const mode = limit > 1 ? "shared" : asked;
+  const request = { name, mode, limit, by, ifAvailable, steal, tenure };
   const owner = await (tab.plan.queues ? queueUp : askCluster)(tab, request, { ...timed, session, value: name + by });
   if (!owner) return task(null);
   try {
@@ -46,10 +48,10 @@ export async function lock(tab, given, options, task) {
 
 const queueUp = (tab, request, timed) => hold(tab, (timeout, ...signals) => takeInTurn(tab, request, timeout, ...signals), timed);
 
-function askCluster(tab, { name, mode, by, ifAvailable, steal, tenure = {} }, timed) {
+function askCluster(tab, { name, mode, limit, by, ifAvailable, steal, tenure = {} }, timed) {
   const { Otherwise } = tab.plan.wasm;
   const otherwise = ifAvailable ? Otherwise.GiveUp : steal ? Otherwise.Steal : Otherwise.Wait;
-  const prepare = (core, timeout) => core.lock(name, encode(by), mode === "shared", otherwise, timeout);
+  const prepare = (core, timeout) => core.lock(name, encode(by), mode === "shared" && !limit, otherwise, timeout, limit);
   const take = fromCluster(tab, tenure, prepare);
   const request = { name, mode, clientId: tab.id };
   return hold(tab, take, timed, request, (over) => tab.plan.tabs && show(tab, request, over));
@@ -81,7 +83,11 @@ export async function query(tab, options) {
   const { timeout, signal, ...mode } = readListOptions("query", options, "timeout signal");
   if (!tab.plan.queues) return retryOverloaded(tab, { timeout, signal }, (left) => queryCluster(tab, left, signal, mode));
   const { held, pending } = await listQueue(tab, timeout, signal);
-  const describe = ({ name, mode, session }) => ({ name, mode, clientId: session ? clientOf(session) : tab.id });
+  const describe = ({ name, mode, limit, session }) => ({
+    name,
+    mode: limit > 1 ? "shared" : mode,
+    clientId: session ? clientOf(session) : tab.id,
+  });
   return { held: held.map((row) => ({ ...describe(row), fencingToken: row.token })), pending: pending.map(describe) };
 }
 

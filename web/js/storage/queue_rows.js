@@ -21,7 +21,7 @@ const REMEMBERED = 1_000;
 const LATER = 50;
 
 /**
- * @typedef {{ name: string, mode: string, by: string | true, session: string, node: string,
+ * @typedef {{ name: string, mode: string, limit?: number, by: string | true, session: string, node: string,
  *   claim?: import("./queue_leases.js").Claim }} Request `node` is the Web Lock of its tab's node.
  * @typedef {Request & { token: number, over: AbortSignal }} Row
  */

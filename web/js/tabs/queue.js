@@ -1,7 +1,7 @@
 // Locks among tabs alone (`docs/internals/protocol.md#locks-among-tabs`).
 //
-// The browser puts requests in order, so a lock passes on without a round of Paxos. A request is granted once all earlier ones that conflict with
-// it are over. The cluster decides what the browser cannot: which fencing tokens are used up, and that the session of a silent tab has ended.
+// The browser puts requests in order, so a lock passes on without a round of Paxos. `queue_order.js` says when a request is granted.
+// The cluster decides what the browser cannot: which fencing tokens are used up, and that the session of a silent tab has ended.
 
 import { outwaitOlderTabs } from "../browser/lock_ways.js";
 import { isFree, whenFree } from "../browser/web_locks.js";
@@ -14,6 +14,7 @@ import { hasTtl } from "../member/tenure.js";
 import { NO_NODE, leaseOf } from "../storage/queue_leases.js";
 import { Rows } from "../storage/queue_rows.js";
 import { claimEnded, openClaim } from "./queue_claims.js";
+import { blockers, split, storedMode } from "./queue_order.js";
 import { Tokens } from "./tokens.js";
 
 /** The outcome of a request that has lost its place before its turn. It is made anew. */
@@ -21,14 +22,6 @@ const INTERRUPTED = Symbol();
 
 /** For so many milliseconds a new monitor may take to hear that a session has ended already. */
 const PATIENCE = 50;
-
-const conflict = (one, other) => one.mode === "exclusive" || other.mode === "exclusive";
-
-/** Of the rows of one lock, in their order: those whose turn it is, and the rest. */
-function split(rows) {
-  const waiting = rows.findIndex((row, at) => at > 0 && conflict(rows[0], row));
-  return waiting < 0 ? [rows, []] : [rows.slice(0, waiting), rows.slice(waiting)];
-}
 
 /** Whether a row counts: its tab is there, and its monitor has not heard at once that its session has ended. */
 async function isInForce(row, monitor) {
@@ -126,9 +119,9 @@ export class Queue {
 
   /** Adds a row, and waits for its turn. */
   async #stand(request, holding, claim, given) {
-    const [tab, { name, mode, by, ifAvailable, steal }, session] = [this.#tab, request, decode(holding.session())];
+    const [tab, { name, by, ifAvailable, steal }, session] = [this.#tab, request, decode(holding.session())];
     const node = hasTtl(session) ? NO_NODE : tab.node.lockName;
-    const row = { name, mode, by, session, node, ...(claim && { claim }) };
+    const row = { name, ...storedMode(request), by, session, node, ...(claim && { claim }) };
     const place = this.#rows.add(row);
     let isGranted = false;
     const owner = new Owner(tab, holding, (open) => {
@@ -164,16 +157,13 @@ export class Queue {
     }
   }
 
-  /** Waits until the rows before the own one that conflict with it are over. A try resolves to `false` instead, where one is in force. */
+  /** Waits until enough of the rows before the own one are over. A try resolves to `false` instead, where too many are in force. */
   async #outwait(rows, own, isTry, signals) {
-    // From the back, so that a request that ends wakes only the next one.
-    for (let at = own - 1; at >= 0; at--) {
-      const row = rows[at];
-      if (row.over.aborted || !conflict(row, rows[own])) continue;
-      const monitor = this.#monitor(row);
-      if (isTry && (await isInForce(row, monitor))) return false;
-      const reason = await firstAborted(row.over, ...signals, monitor?.ended);
-      if (!row.over.aborted) throw reason;
+    for (let some; (some = blockers(rows, own)).length > 0; ) {
+      const monitors = some.map((row) => this.#monitor(row));
+      if (isTry && (await Promise.all(some.map((row, at) => isInForce(row, monitors[at])))).every(Boolean)) return false;
+      const reason = await firstAborted(...some.map(({ over }) => over), ...signals, ...monitors.map((of) => of?.ended));
+      if (!some.some(({ over }) => over.aborted)) throw reason;
     }
     return true;
   }

@@ -11,7 +11,9 @@ import { always, forward, handleOf, versionOf } from "./rejoin_handle.js";
 /** @typedef {Map<string, { state: KeyState, version: string, dataId: unknown }>} Reported By the key's CBOR. */
 
 /** Calls that have no effect, or the same one when they are repeated. */
-const REPEATABLE = "expiry owner whereis query status monitor barrier register openSession resumeSession renewSession";
+const REPEATABLE =
+  "expiry owner whereis query status upgrade finishUpgrade monitor barrier register openSession resumeSession " +
+  "renewSession";
 const OTHERS = "erasePrefix createBucket dropBucket endSession replace resize";
 
 /** @param {Membership} membership */

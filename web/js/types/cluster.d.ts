@@ -2,12 +2,12 @@ import type { ErrorCode } from "./errors.js";
 import type { Presence } from "./presence.js";
 import type { Resets } from "./reset.js";
 import type { Handler, LeaderCallOptions, ServeOptions } from "./serve.js";
-import type { Status } from "./status.js";
+import type { Status, Upgrade } from "./status.js";
 
 export type { ErrorCode };
 export type { ListedMember, Member, Presence } from "./presence.js";
 export type { Handler, LeaderCallOptions, Leading, ServeOptions } from "./serve.js";
-export type { SeatState, SeatStatus, Status } from "./status.js";
+export type { SeatRelease, SeatState, SeatStatus, Status, Upgrade } from "./status.js";
 
 /** A key: any value that can be put; most are strings. */
 export type Key = unknown;
@@ -336,9 +336,15 @@ export interface LockInfo {
 export interface LockOptions extends HoldOptions {
   /**
    * `"shared"` is for tasks that only read: all that want the lock so have it together. `"exclusive"` unless set. With native nodes
-   * or `memory`, everybody who takes a lock needs some round trips more once it was wanted shared.
+   * or `memory`, every request for a lock that was recently shared takes four round trips.
    */
   mode?: "exclusive" | "shared" | undefined;
+  /**
+   * Lets up to this many hold the lock at once, in order of arrival. A request waits until it fits the lowest limit
+   * among its own and those of the earlier requests. Above 1, holders have the `mode` `"shared"`, and all but the
+   * tabs' own queue need a finished upgrade. Not together with `steal`, nor with `mode: "shared"`.
+   */
+  limit?: number | undefined;
   /** Do not wait: where another has the lock, the task is called with `null`. */
   ifAvailable?: boolean | undefined;
   /**
@@ -349,6 +355,15 @@ export interface LockOptions extends HoldOptions {
   steal?: boolean | undefined;
   /** Who takes it, for people who look at who holds what. */
   by?: string | undefined;
+}
+
+/** For `barrier`. */
+export interface BarrierOptions extends TimedOptions {
+  /**
+   * Closes the barrier this many milliseconds after it has opened, at least 1,000, so that it leaves no record. Give
+   * all parties the same.
+   */
+  expiresIn?: number | undefined;
 }
 
 /** One leader at a time, whose value all can see. */
@@ -480,9 +495,9 @@ export interface Cluster extends Disposes {
   election<T = unknown>(name: string): Election<T>;
   /**
    * Waits until `parties` wait at the barrier of that name at one time, 1 to 4096; all must name the same number. It opens
-   * once, for ever. Resolves to the fencing token of the place that was taken, 0 where there was none to take.
+   * for ever, unless it has `expiresIn`. Resolves to the fencing token of the place that was taken, or 0 if none was.
    */
-  barrier(name: string, parties: number, options?: TimedOptions): Promise<number>;
+  barrier(name: string, parties: number, options?: BarrierOptions): Promise<number>;
   /** Registers a name, with a value that says where its holder is found; `undefined` where another node has the name. */
   register<T>(name: string, value: T, options?: HoldOptions): Promise<Held | undefined>;
   /** The value that a name was registered with. */
@@ -537,6 +552,13 @@ export interface Cluster extends Disposes {
    * `InvalidArgument` where the seats that would be up are no quorum of the new size, or where native nodes are to grow without a spare.
    */
   resize(seats: number, options?: TimedOptions): Promise<void>;
+  /** The release of each seat, and whether the upgrade to this one is finished. It needs no quorum. */
+  upgrade(options?: TimedOptions): Promise<Upgrade>;
+  /**
+   * Enables the features that the previous release lacks, such as locks with a `limit`. **Seats of that release are
+   * refused from then on.** `Unsupported` if a seat runs it, or is down. New clusters start finished.
+   */
+  finishUpgrade(options?: TimedOptions): Promise<Upgrade>;
   /** The state of the cluster, as this tab's seat knows it, or for an observer as another seat knows it. */
   status(options?: TimedOptions): Promise<Status>;
   /** The state of the cluster as this tab knows it, now and as it changes. Ends when the tab has left. */

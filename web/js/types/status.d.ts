@@ -39,3 +39,23 @@ export interface Status {
   /** The seats whose disk, memory or settings limit the cluster, with remedies, likewise. Absent if there are none. */
   warnings?: string[];
 }
+
+/** The release of a seat, or of a spare that waits for it. */
+export interface SeatRelease {
+  seat: number;
+  state: SeatState;
+  /** Such as `"0.1.1"`; `undefined` if the seat is empty or down. */
+  version: string | undefined;
+  /** Whether the seat is known to have all features of this release. */
+  upgraded: boolean;
+}
+
+/** How far the upgrade to this release has got. */
+export interface Upgrade {
+  /** Whether the features that the previous release lacks are enabled. The cluster can then not be downgraded. */
+  finished: boolean;
+  /** All seats and spares, in the order of the status. */
+  seats: SeatRelease[];
+  /** The IDs of up to 100 clients of an earlier release that are linked to the reporting seat. */
+  oldClients: string[];
+}

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{ArgAction, Args};
 
 use super::connection::ConnectionArgs;
-use super::parse::{time, ttl};
+use super::parse::{limit, time, ttl};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -37,6 +37,10 @@ pub(crate) struct LockArgs {
     /// Take a shared (read) lock
     #[arg(long, env = "PAXOSKV_SHARED", action = ArgAction::SetTrue, conflicts_with = "steal")]
     pub(crate) shared: bool,
+    /// Let up to this many commands hold the lock at once; the lowest limit among them applies
+    #[arg(long, env = "PAXOSKV_LIMIT", value_name = "N", value_parser = limit, allow_negative_numbers = true,
+          conflicts_with_all = ["shared", "steal"])]
+    pub(crate) limit: Option<u32>,
     /// Hold the lock for this long after each renewal, even without a connection; 1s to 24h
     #[arg(long, env = "PAXOSKV_TTL", value_name = "TIME", value_parser = ttl, conflicts_with = "session_grace")]
     pub(crate) ttl: Option<Duration>,

@@ -45,7 +45,7 @@ pub(crate) use node::{BootstrapArgs, DemoArgs, NodeArgs, SeatArg, TransportArg};
 pub(crate) use operation::{
     BackupArgs, CreateBucketArgs, DropBucketArgs, GetArgs, KeysArgs, ListingArgs, LocksArgs, OneShot,
     Operation, OwnerArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, StatusArgs,
-    WatchArgs,
+    UpgradeArgs, WatchArgs,
 };
 pub(crate) use parse::Condition;
 pub(crate) use relay::RelayArgs;
@@ -129,12 +129,14 @@ pub(crate) enum Command {
     Keep(KeepArgs),
     /// Print the cluster's status
     Status(OneShot<StatusArgs>),
-    /// List the seats with their stores and catch-up progress
+    /// List the seats with their stores, releases and catch-up progress
     Seats(OneShot<SeatsArgs>),
     /// Permanently remove a lost store from its seat, so that a new node can take it
     Replace(OneShot<ReplaceArgs>),
     /// Change the number of seats; to grow, first start the new nodes with --spare
     Resize(OneShot<ResizeArgs>),
+    /// Show each seat's release; with --finish, enable the features that the previous release lacks
+    Upgrade(OneShot<UpgradeArgs>),
     /// Write a consistent snapshot of all keys to a file
     Backup(OneShot<BackupArgs>),
     /// Create a new cluster from a backup or from surviving data directories

@@ -37,6 +37,7 @@ pub(crate) enum Operation {
     Seats(SeatsArgs),
     Replace(ReplaceArgs),
     Resize(ResizeArgs),
+    Upgrade(UpgradeArgs),
     Backup(BackupArgs),
     CreateBucket(CreateBucketArgs),
     DropBucket(DropBucketArgs),
@@ -61,7 +62,7 @@ macro_rules! operation {
 operation!(
     PutArgs => Put, GetArgs => Get, EraseArgs => Erase, OwnerArgs => Owner, WatchArgs => Watch, KeysArgs => Keys,
     SetArgs => Set, SwapArgs => Swap, UpdateArgs => Update, LocksArgs => Locks, SessionsArgs => Sessions,
-    StatusArgs => Status, SeatsArgs => Seats, ReplaceArgs => Replace, ResizeArgs => Resize,
+    StatusArgs => Status, SeatsArgs => Seats, ReplaceArgs => Replace, ResizeArgs => Resize, UpgradeArgs => Upgrade,
     BackupArgs => Backup, CreateBucketArgs => CreateBucket, DropBucketArgs => DropBucket, SessionArgs => Session
 );
 
@@ -236,6 +237,15 @@ pub(crate) struct ResizeArgs {
     /// New number of seats
     #[arg(value_parser = sizes())]
     pub(crate) seats: u8,
+    #[command(flatten)]
+    pub(crate) call: CallArgs,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct UpgradeArgs {
+    /// Finish the upgrade once all seats run this release; the cluster cannot be downgraded afterwards
+    #[arg(long, env = "PAXOSKV_FINISH", action = ArgAction::SetTrue)]
+    pub(crate) finish: bool,
     #[command(flatten)]
     pub(crate) call: CallArgs,
 }

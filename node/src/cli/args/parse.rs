@@ -15,6 +15,12 @@ pub(super) fn sizes() -> clap::builder::RangedI64ValueParser<u8> {
     clap::value_parser!(u8).range(1..=i64::from(paxoskv::Seat::MAX))
 }
 
+/// The most holders of a counting lock.
+pub(super) fn limit(text: &str) -> Result<u32, String> {
+    let holders = text.parse().ok().filter(|holders| *holders > 0);
+    holders.ok_or_else(|| format!("expected a whole number from 1 to {}", u32::MAX))
+}
+
 pub(super) fn time(text: &str) -> Result<Duration, String> {
     humantime::parse_duration(text).map_err(|e| format!("{e}; expected a time like 500ms, 10s or 1m"))
 }

@@ -12,6 +12,7 @@
 //! | `watch` | `watch` and its quorum notices |
 //! | `listings` | `keys`, `locks` and `sessions` |
 //! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
+//! | `upgrade` | `upgrade`, and the releases that other commands show |
 //! | `aftermath` | Warnings after a backup or a change of the seats |
 //! | `deadline` | A command's time limit |
 //! | `unreachable` | Diagnosing addresses at which no node answered |
@@ -26,6 +27,7 @@ pub(super) mod oneshot;
 pub(super) mod operation;
 pub(super) mod unreachable;
 mod update;
+pub(super) mod upgrade;
 pub(super) mod value;
 mod watch;
 mod write;

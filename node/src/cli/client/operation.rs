@@ -7,7 +7,7 @@ use paxoskv::{Bucket, BucketKind, ChangeSeats, Cluster, Error, SeatState, SeatSt
 
 use super::deadline::{Deadline, timed};
 use super::value::{self, Dash, key};
-use super::{aftermath, backup, erase_prefix, listings, update, watch, write};
+use super::{aftermath, backup, erase_prefix, listings, update, upgrade, watch, write};
 use crate::cli::args::{
     CreateBucketArgs, DropBucketArgs, GetArgs, Operation, OwnerArgs, PutArgs, SeatsArgs, SessionArgs,
     SetArgs, StatusArgs, SwapArgs, UpdateArgs,
@@ -117,6 +117,7 @@ async fn execute(
             wait_for_catch_up(cluster, |seat| seat <= args.seats, deadline).await;
             change_seats(cluster.resize(args.seats), &done, args.call.json, deadline).await
         }
+        Operation::Upgrade(args) => upgrade::run(cluster, args, deadline).await,
         Operation::Backup(args) => backup::save(cluster, args, deadline).await,
         // A watch that reaches its time limit has succeeded.
         Operation::Watch(args) => match deadline.left() {
@@ -221,19 +222,22 @@ async fn status(cluster: &Cluster, args: &StatusArgs, deadline: Deadline) -> Res
     let status = timed!(cluster.status(), deadline).await?;
     let vacant = async { cluster.vacant_keys().await.unwrap_or_default() };
     let vacant = tokio::time::timeout(VACANT_KEYS_TIMEOUT, vacant).await.unwrap_or_default();
-    let usage = tokio::time::timeout(VACANT_KEYS_TIMEOUT, cluster.usage()).await;
+    let usage = tokio::time::timeout(VACANT_KEYS_TIMEOUT, cluster.usage());
+    let (usage, releases) = tokio::join!(usage, upgrade::releases(cluster));
     let usage = usage.ok().and_then(Result::ok).flatten();
     let health = async { cluster.health(false).await.unwrap_or_default() };
     let health =
         tokio::time::timeout(deadline.left().unwrap_or(Duration::MAX), health).await.unwrap_or_default();
     let warnings = tokio::time::timeout(deadline.left().unwrap_or(Duration::MAX), cluster.warnings()).await;
     let warnings = warnings.ok().and_then(Result::ok).unwrap_or_default();
-    output::line(&output::status(&status, vacant, usage, health.as_ref(), &warnings, args.call.json))
+    let details = output::Details { vacant, usage, health, releases, warnings };
+    output::line(&output::status(&status, &details, args.call.json))
 }
 
 async fn seats(cluster: &Cluster, args: &SeatsArgs, deadline: Deadline) -> Result<(), Failure> {
     let status = timed!(cluster.status(), deadline).await?;
-    status.seats.iter().try_for_each(|seat| output::line(&output::seat(seat, args.call.json)))
+    let releases = upgrade::releases(cluster).await;
+    status.seats.iter().try_for_each(|seat| output::line(&output::seat(seat, &releases, args.call.json)))
 }
 
 /// How long `status` waits for the number of vacant keys, and for the store's size.

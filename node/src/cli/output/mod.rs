@@ -10,12 +10,13 @@ pub(super) mod lines;
 pub(super) mod logs;
 pub(super) mod spool;
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use bytesize::ByteSize;
 use paxoskv::json;
 use paxoskv::json::ordered::{Json, object, objects};
-use paxoskv::{Chosen, Expiry, Found, SavedKey, SeatStatus, SessionId, Status, Usage};
+use paxoskv::{Chosen, Expiry, Found, SavedKey, SeatRelease, SeatStatus, SessionId, Status, Usage};
 use paxoskv_core::Health;
 
 use super::args::CallArgs;
@@ -130,19 +131,24 @@ pub(crate) fn session(id: SessionId, as_json: bool) -> String {
     if as_json { object!({ "session": id.to_string() }).to_string() } else { id.to_string() }
 }
 
+/// What `status` adds to the status, as far as the seats report it.
+pub(crate) struct Details {
+    pub(crate) vacant: u64,
+    pub(crate) usage: Option<Usage>,
+    pub(crate) health: Option<Health>,
+    pub(crate) releases: Vec<SeatRelease>,
+    pub(crate) warnings: Vec<String>,
+}
+
 /// The state of the cluster.
-pub(crate) fn status(
-    status: &Status,
-    vacant: u64,
-    usage: Option<Usage>,
-    health: Option<&Health>,
-    warnings: &[String],
-    as_json: bool,
-) -> String {
+pub(crate) fn status(status: &Status, details: &Details, as_json: bool) -> String {
+    let &Details { vacant, usage, ref health, ref releases, ref warnings } = details;
+    let health = health.as_ref();
     if as_json {
         let mut object = objects::status_with_usage(status, usage);
         object["vacant_keys"] = vacant.into();
         health.inspect(|health| objects::add_health(&mut object, health));
+        objects::add_versions(&mut object, status, releases);
         objects::add_warnings(&mut object, warnings);
         return object.to_string();
     }
@@ -154,11 +160,20 @@ pub(crate) fn status(
     if vacant > 0 {
         text += &format!(", vacant keys: {vacant}");
     }
+    // Scripts match the lines of a healthy cluster's seats exactly, so a common release goes in the first line.
+    let versions: BTreeSet<&str> = releases.iter().filter_map(|seat| seat.version.as_deref()).collect();
+    let is_mixed = versions.len() > 1;
+    if let Some(version) = versions.first().filter(|_| !is_mixed) {
+        text += &format!(", release: {version}");
+    }
     for seat in seats {
         let state = Json::of(&seat.state);
         text += &format!("\n{}  {}", seat.seat, state.as_str().unwrap_or_default());
         if let Some(health) = health.filter(|_| seat.state != paxoskv::SeatState::Waiting) {
             text += &problems(seat, health);
+        }
+        if let Some(version) = objects::version_of(seat, releases).filter(|_| is_mixed) {
+            text += &format!("  release {version}");
         }
     }
     for warning in warnings {
@@ -181,12 +196,14 @@ fn problems(&SeatStatus { seat, .. }: &SeatStatus, health: &Health) -> String {
 }
 
 /// A seat with its store, the epoch in which the store took it, and its catch-up progress.
-pub(crate) fn seat(seat: &SeatStatus, as_json: bool) -> String {
+pub(crate) fn seat(seat: &SeatStatus, releases: &[SeatRelease], as_json: bool) -> String {
+    let version = objects::version_of(seat, releases);
     let mut line = Json::of(seat);
     let store = seat.store.map(|store| store.to_string());
     if as_json {
         (line["store"], line["since"], line["copied"]) =
             (Json::of(&store), Json::of(&seat.since), Json::of(&seat.copied));
+        line["version"] = Json::of(&version);
         return line.to_string();
     }
     let mut text = format!("{}  {}", seat.seat, line["state"].as_str().unwrap_or_default());
@@ -196,8 +213,17 @@ pub(crate) fn seat(seat: &SeatStatus, as_json: bool) -> String {
     if let Some(since) = seat.since {
         text += &format!("  since epoch {}", since.0);
     }
-    match seat.copied {
-        Some(percent) if percent < 100 => text + &format!("  copied {percent} %"),
-        _ => text,
+    if let Some(percent) = seat.copied.filter(|percent| *percent < 100) {
+        text += &format!("  copied {percent} %");
     }
+    if let Some(version) = version {
+        text += &format!("  release {version}");
+    }
+    text
+}
+
+/// A seat with its release.
+pub(crate) fn release(SeatRelease { seat, state, version, .. }: &SeatRelease) -> String {
+    let (state, version) = (Json::of(state), version.as_deref().unwrap_or("unknown"));
+    format!("{seat}  {}  release {version}", state.as_str().unwrap_or_default())
 }

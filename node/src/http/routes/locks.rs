@@ -33,21 +33,21 @@ const UNPROBED: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Copy)]
 enum Kind {
-    Lock,
+    Lock { limit: Option<u32> },
     Election,
 }
 
 impl Kind {
     fn exclusive(self) -> delegated::Kind {
         match self {
-            Self::Lock => delegated::Kind::Lock,
+            Self::Lock { .. } => delegated::Kind::Lock,
             Self::Election => delegated::Kind::Leadership,
         }
     }
 
     fn noun(self) -> &'static str {
         match self {
-            Self::Lock => "lock",
+            Self::Lock { .. } => "lock",
             Self::Election => "election",
         }
     }
@@ -76,7 +76,8 @@ pub(super) async fn lock(
     let if_free = needs_absence(request.method(), request.headers())?;
     let value = Value::new(&query.by.as_deref().unwrap_or("an HTTP client"))?;
     let slot = request.extensions().get().cloned();
-    Claim { served, kind: Kind::Lock, name, value, query, rights, slot, started: Instant::now() }
+    let kind = Kind::Lock { limit: query.limit()? };
+    Claim { served, kind, name, value, query, rights, slot, started: Instant::now() }
         .respond(if_free, ())
         .await
 }
@@ -88,7 +89,7 @@ pub(super) async fn campaign(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
-    let query = HoldQuery::of_claim(&request)?;
+    let query = HoldQuery::of_claim(&request)?.without_limit()?;
     let (head, body) = request.into_parts();
     let name = named(name, query.name.as_deref());
     rights.require(Need::Claim(Action::Write, &name))?;
@@ -150,6 +151,9 @@ impl Claim {
             if self.query.shared.0 || self.query.steal.0 {
                 return Err(Problem::invalid("If-None-Match: * cannot be combined with shared or steal"));
             }
+            if self.is_counting() {
+                return Err(Problem::invalid("If-None-Match: * cannot be combined with limit: use wait=0s"));
+            }
             if self.query.wait.replace(Time(Duration::ZERO)).is_some_and(|wait| !wait.0.is_zero()) {
                 warn("wait", "this parameter has no effect with If-None-Match: *");
             }
@@ -192,11 +196,9 @@ impl Claim {
                 problem = until_cut_off(&self.served.cluster) => Err(problem),
             },
             Some(id) => self.with_session(id).await,
-            None if self.query.needs_session() => Err(Problem::new(
-                StatusCode::CONFLICT,
-                "Unsupported",
-                "request and renew=false need a session: open one, and pass it as session",
-            )),
+            None if self.query.needs_session() => {
+                Err(unsupported("request and renew=false need a session: open one, and pass it as session"))
+            }
             None => self.with_new_session().await,
         }
     }
@@ -207,6 +209,7 @@ impl Claim {
         let label = Some(Value::new(&Label::new(self.kind.noun(), &self.rights))?);
         match self.acquire(Through::New { ttl, label }).await {
             Err(Error::LeaseEnded) => Err(ended()),
+            Err(Error::Unsupported { why }) if self.is_counting() => Err(unsupported(why)),
             // A thief may have ended sessions.
             Err(error) if self.query.steal.0 => Err(Problem::of_change(error)),
             answer => {
@@ -221,7 +224,7 @@ impl Claim {
         if !id.has_ttl() {
             let why =
                 "this session is tied to one node and cannot hold further locks: omit it, or open a new one";
-            return Err(Problem::new(StatusCode::CONFLICT, "Unsupported", why));
+            return Err(unsupported(why));
         }
         authorise(&self.served.cluster, id, &self.rights, self.deadline(), ended).await?;
         let through = Through::Given {
@@ -231,6 +234,7 @@ impl Claim {
         };
         let holding = match self.acquire(through).await {
             Err(Error::LeaseEnded) => return Err(ended()),
+            Err(Error::Unsupported { why }) if self.is_counting() => return Err(unsupported(why)),
             answer => self.holding(answer.map_err(Problem::of_change)?)?,
         };
         let ttl = holding.session().ttl().unwrap_or_default();
@@ -239,7 +243,8 @@ impl Claim {
 
     async fn acquire(&self, through: Through) -> Result<Answer, Error> {
         let kind = match self.kind {
-            Kind::Lock if self.query.shared.0 => delegated::Kind::SharedLock,
+            Kind::Lock { limit: Some(limit) } => delegated::Kind::CountingLock { limit },
+            Kind::Lock { .. } if self.query.shared.0 => delegated::Kind::SharedLock,
             kind => kind.exclusive(),
         };
         let otherwise = match (self.query.steal.0, self.queues()) {
@@ -273,6 +278,10 @@ impl Claim {
         })
     }
 
+    fn is_counting(&self) -> bool {
+        matches!(self.kind, Kind::Lock { limit: Some(_) })
+    }
+
     fn queues(&self) -> bool {
         self.wait() >= NO_WAIT
     }
@@ -284,7 +293,7 @@ impl Claim {
 
     fn taken(&self) -> Problem {
         let why = match self.kind {
-            Kind::Lock => format!("the lock {:?} is already held", self.name),
+            Kind::Lock { .. } => format!("the lock {:?} is already held", self.name),
             Kind::Election => format!("the election {:?} already has a leader", self.name),
         };
         Problem::new(StatusCode::CONFLICT, "Taken", why)
@@ -293,6 +302,10 @@ impl Claim {
 
 fn granted(token: Generation, id: SessionId, ttl: Duration) -> Json {
     object!({ "token": token.0, "session": id.to_string(), "ttl_ms": millis(ttl) })
+}
+
+fn unsupported(why: impl Into<String>) -> Problem {
+    Problem::new(StatusCode::CONFLICT, "Unsupported", why)
 }
 
 fn name_in_use(advice: &str) -> Problem {
@@ -313,7 +326,7 @@ pub(super) async fn unlock(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<StatusCode, Problem> {
-    release(&served, &rights, Kind::Lock, name, request).await
+    release(&served, &rights, Kind::Lock { limit: None }, name, request).await
 }
 
 /// Resigns a leadership.
@@ -333,7 +346,7 @@ async fn release(
     name: String,
     request: Request,
 ) -> Result<StatusCode, Problem> {
-    let query: HoldQuery = body::query(request.uri())?;
+    let query = body::query::<HoldQuery>(request.uri())?.without_limit()?;
     let name = named(name, query.name.as_deref());
     rights.require(Need::Claim(Action::Write, &name))?;
     let id = query.session()?.ok_or_else(|| Problem::invalid("missing parameter: ?session=…"))?;
@@ -358,7 +371,7 @@ async fn release(
         };
     }
     let released = match kind {
-        Kind::Lock => served.cluster.lock(&name).timeout(deadline.left()).release_for(id, token).await,
+        Kind::Lock { .. } => served.cluster.lock(&name).timeout(deadline.left()).release_for(id, token).await,
         Kind::Election => served.cluster.election(&name).resign_for(id, token).timeout(deadline.left()).await,
     };
     if released.map_err(Problem::of_change)? {

@@ -198,6 +198,10 @@ impl Metrics {
     pub(in crate::http) fn new(links: Vec<Arc<Outstanding>>, trouble: Trouble) -> Self {
         let mut registry = Registry::with_prefix("paxoskv");
         registry.register_collector(Box::new(trouble));
+        // A gauge, because scrapers of the older text format do not know the type `info`.
+        let build = Family::<Labels, Gauge>::default();
+        build.get_or_create(&vec![("version", env!("CARGO_PKG_VERSION").to_owned())]).set(1);
+        registry.register("build_info", "Always 1, with this node's release as a label", build);
         let mut gauge = |name, help| gauge(&mut registry, name, help);
         let quorum = gauge("quorum", "1 if this node sees a quorum that can vote, otherwise 0");
         let cluster_size = gauge("cluster_size", "Number of seats in the cluster");

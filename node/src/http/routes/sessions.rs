@@ -42,6 +42,8 @@ pub(super) struct HoldQuery {
     pub(super) by: Option<String>,
     /// Whether to take the lock in shared mode.
     pub(super) shared: Flag,
+    /// The most holders of a counting lock.
+    limit: Option<String>,
     /// Whether to end the holder's session instead of waiting.
     pub(super) steal: Flag,
     /// The fencing token of the acquisition to release.
@@ -80,6 +82,26 @@ impl HoldQuery {
             Ok(query)
         } else {
             Self::of_post(uri)
+        }
+    }
+
+    pub(super) fn limit(&self) -> Result<Option<u32>, Problem> {
+        let Some(text) = &self.limit else { return Ok(None) };
+        let why = match text.parse() {
+            Ok(0) | Err(_) => format!("limit must be a whole number from 1 to {}", u32::MAX),
+            Ok(_) if self.shared.0 || self.steal.0 => {
+                "limit cannot be combined with shared or steal".to_owned()
+            }
+            Ok(holders) => return Ok(Some(holders)),
+        };
+        Err(Problem::invalid(why))
+    }
+
+    /// For all but lock requests.
+    pub(super) fn without_limit(self) -> Result<Self, Problem> {
+        match self.limit {
+            Some(_) => Err(Problem::invalid("only a request for a lock takes limit: omit it")),
+            None => Ok(self),
         }
     }
 
@@ -127,7 +149,7 @@ pub(super) async fn open(
     rights: Rights,
     request: Request,
 ) -> Result<Response, Problem> {
-    let query = HoldQuery::of_post(request.uri())?;
+    let query = HoldQuery::of_post(request.uri())?.without_limit()?;
     rights.require(Need::Sessions)?;
     let _permit = served.permits.for_write()?;
     // `wait=0s` means "do not queue" on the other routes, and opening needs a round of consensus.

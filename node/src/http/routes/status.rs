@@ -5,6 +5,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Json, Response};
+use futures::future::join;
 use paxoskv_core::{Error, Status};
 use tokio::time::timeout;
 
@@ -13,14 +14,18 @@ use crate::http::problem::Problem;
 use crate::http::{Served, within};
 use crate::json::ordered::objects;
 
+/// How long the status waits for the store's size and the seats' releases.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Returns this node's view of the cluster.
 pub(super) async fn status(State(served): State<Served>, rights: Rights) -> Result<Response, Problem> {
     rights.require(Need::Overview)?;
-    let status = current(&served).await?;
+    let view = current(&served).await?;
     // An observer has to ask a seat, which may be unreachable.
-    let usage =
-        timeout(Duration::from_secs(1), served.cluster.usage()).await.ok().and_then(Result::ok).flatten();
-    let mut status = objects::status_with_usage(&status, usage);
+    let usage = timeout(REPORT_TIMEOUT, served.cluster.usage());
+    let (usage, upgrade) = join(usage, served.cluster.upgrade().timeout(REPORT_TIMEOUT).into_future()).await;
+    let mut status = objects::status_with_usage(&view, usage.ok().and_then(Result::ok).flatten());
+    objects::add_versions(&mut status, &view, &upgrade.map(|upgrade| upgrade.seats).unwrap_or_default());
     if let Ok(Ok(Some(health))) = timeout(within(None), served.cluster.health(false)).await {
         objects::add_health(&mut status, &health);
     }

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 #[cfg(feature = "_http")]
 use std::time::{Duration, UNIX_EPOCH};
 
-use paxoskv_core::{Chosen, Found, Health, Key, Listed, State, Status, Usage};
+use paxoskv_core::{
+    Chosen, Found, Health, Key, Listed, SeatRelease, SeatState, SeatStatus, State, Status, Upgrade, Usage,
+};
 #[cfg(feature = "_http")]
 use paxoskv_core::{EraseReport, Expiry, SessionId};
 use serde::Serialize;
@@ -144,6 +146,32 @@ pub fn status_with_usage(status: &Status, usage: Option<Usage>) -> Json {
         object["quota_bytes"] = usage.quota_bytes.into();
     }
     object
+}
+
+/// The release of a seat, or of a spare that waits for it, if that is known.
+pub fn version_of<'a>(seat: &SeatStatus, releases: &'a [SeatRelease]) -> Option<&'a str> {
+    let is_spare = |state| state == SeatState::Waiting;
+    let is_same =
+        |other: &&SeatRelease| other.seat == seat.seat && is_spare(other.state) == is_spare(seat.state);
+    releases.iter().find(is_same)?.version.as_deref()
+}
+
+/// Adds `version` to each seat of a status. It is `null` if it is not known.
+pub fn add_versions(object: &mut Json, status: &Status, releases: &[SeatRelease]) {
+    let with_version = |seat| {
+        let mut object = Json::of(seat);
+        object["version"] = Json::of(&version_of(seat, releases));
+        object
+    };
+    object["seats"] = Json::Array(status.seats.iter().map(with_version).collect());
+}
+
+/// The state of an upgrade.
+pub fn upgrade(upgrade: &Upgrade) -> Json {
+    let seat = |SeatRelease { seat, state, version, is_upgraded, .. }: &SeatRelease| object!({ "seat": seat.get(), "state": Json::of(state), "version": version.as_ref(), "upgraded": *is_upgraded });
+    let seats: Vec<Json> = upgrade.seats.iter().map(seat).collect();
+    let clients: Vec<String> = upgrade.old_clients.iter().map(ToString::to_string).collect();
+    object!({ "finished": upgrade.is_finished, "seats": seats, "old_clients": Json::of(&clients) })
 }
 
 /// Adds the cluster's warnings to a status, if there are any.

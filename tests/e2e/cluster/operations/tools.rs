@@ -43,6 +43,7 @@ fn a_check_finds_what_is_there_and_what_is_not() {
         (&third, whole),
         ("seats", "all 3 are reachable"),
         ("entries", "3 seats agree"),
+        ("releases", concat!(env!("CARGO_PKG_VERSION"), " at seat 1, seat 2, seat 3")),
         ("port", "a node is listening on"),
         ("secret", "needs none"),
     ] {

@@ -8,7 +8,7 @@ use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, TryStreamExt};
 use paxoskv_core::recipes::Holding;
 use paxoskv_core::{
-    BucketKind, Cluster, Error, Generation, Key, Keys, Loss, Put, Session, SessionId, Value, Watched,
+    BucketKind, Cluster, Error, Generation, Key, Keys, Loss, Put, Session, SessionId, Upgrade, Value, Watched,
 };
 use serde_json::{Value as Json, json};
 
@@ -54,6 +54,10 @@ fn text(given: &Json) -> Result<&str, Error> {
 
 fn duration(given: &Json) -> Result<Duration, Error> {
     Ok(Duration::from_millis(given.as_u64().unwrap()))
+}
+
+fn count(given: &Json) -> Result<u32, Error> {
+    Ok(given.as_u64().unwrap().try_into().unwrap())
 }
 
 fn key(given: &Json) -> Result<Key, Error> {
@@ -174,7 +178,8 @@ impl Adapter {
         }
         let holding: Option<Holding> = match call.method {
             "lock" => {
-                let lock = with!(call, held!(cluster.lock(name)), "by" => held_by(value));
+                let lock =
+                    with!(call, held!(cluster.lock(name)), "by" => held_by(value), "limit" => limit(count));
                 let lock = if call.options["mode"] == "shared" { lock.shared() } else { lock };
                 match (call.option("ifAvailable"), call.option("steal")) {
                     (Some(_), _) => lock.try_now().await?.map(Into::into),
@@ -309,7 +314,11 @@ async fn request_once(call: &Call<'_>) -> Result<Json, Error> {
             timed!(call, cluster.election(name()).leader()).await?.as_ref().map(objects::found).into()
         }
         "whereis" => timed!(call, cluster.whereis(name())).await?.as_ref().map(objects::found).into(),
-        "barrier" => json!(timed!(call, cluster.barrier(name(), number(1).into()).wait()).await?),
+        "barrier" => {
+            let barrier =
+                with!(call, cluster.barrier(name(), number(1).into()), "expiresIn" => expires_in(duration));
+            json!(timed!(call, barrier.wait()).await?)
+        }
         "send" => timed!(call, cluster.send(session(&args[0])?, value(&args[1])?)).await.map(Json::from)?,
         "call" => {
             json::from_cbor(timed!(call, cluster.call(session(&args[0])?, value(&args[1])?)).await?.cbor())
@@ -318,6 +327,14 @@ async fn request_once(call: &Call<'_>) -> Result<Json, Error> {
         "status" => objects::status(&timed!(call, cluster.status()).await?),
         "replace" => timed!(call, cluster.replace(number(0))).await.map(Json::from)?,
         "resize" => timed!(call, cluster.resize(number(0))).await.map(Json::from)?,
+        "upgrade" => describe_upgrade(&timed!(call, cluster.upgrade()).await?),
+        "finishUpgrade" => describe_upgrade(&timed!(call, cluster.finish_upgrade()).await?),
         other => panic!("the Rust adapter has no method {other}"),
     })
+}
+
+fn describe_upgrade(upgrade: &Upgrade) -> Json {
+    let seats =
+        upgrade.seats.iter().map(|seat| json!({ "version": seat.version, "upgraded": seat.is_upgraded }));
+    json!({ "finished": upgrade.is_finished, "seats": seats.collect::<Json>() })
 }

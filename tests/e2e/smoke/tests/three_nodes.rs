@@ -133,7 +133,8 @@ fn the_status_names_every_seat() {
         // The command itself is an observer, and the last one may not have gone yet.
         assert!(status["observers"].take().as_u64().is_some_and(|observers| observers >= 1));
         assert!(status["store_bytes"].take().as_u64() < status["quota_bytes"].take().as_u64());
-        let seats = [1, 2, 3].map(|of| json!({ "seat": of, "state": state(of) }));
+        let seats = [1, 2, 3]
+            .map(|of| json!({ "seat": of, "state": state(of), "version": env!("CARGO_PKG_VERSION") }));
         let expected = json!({
             "cluster": cluster.name(), "cluster_size": 3, "quorum": true, "epoch": 0, "observers": null,
             "seats": seats, "vacant_keys": 0, "store_bytes": null, "quota_bytes": null,

@@ -122,10 +122,17 @@ export async function recipes(cluster: Cluster, signal: AbortSignal): Promise<nu
   await election.resign();
 
   const token: number = await cluster.barrier("start", 3, { signal });
+  if (!(await cluster.upgrade()).finished) console.log((await cluster.finishUpgrade()).oldClients);
+  await cluster.lock("downloads", { limit: 3 }, (held) => held.fencingToken);
   const registered = await cluster.register("anna", { at: 1 });
   console.log(registered?.session, (await cluster.whereis<{ at: number }>("anna"))?.value.at);
   await registered?.release();
   return answer + token;
+}
+
+/** Waits for all players of a round. The barrier closes a minute later, and leaves nothing behind. */
+export async function startRound(cluster: Cluster, round: number, players: number): Promise<void> {
+  await cluster.barrier(`round/${round}`, players, { expiresIn: 60_000 });
 }
 
 /** The cluster itself, and errors. */

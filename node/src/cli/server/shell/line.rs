@@ -8,7 +8,7 @@ use crate::cli::args::audit::Audit;
 use crate::cli::args::{
     BackupArgs, CreateBucketArgs, DropBucketArgs, EraseArgs, GetArgs, KeysArgs, LocksArgs, Operation,
     OwnerArgs, PutArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, SetArgs, StatusArgs,
-    SwapArgs, UpdateArgs, WatchArgs, environment, usage,
+    SwapArgs, UpdateArgs, UpgradeArgs, WatchArgs, environment, usage,
 };
 use crate::cli::failure::{Exit, Failure};
 
@@ -68,12 +68,14 @@ enum Commands {
     Session(SessionArgs),
     /// Print the cluster's status
     Status(StatusArgs),
-    /// List the seats with their stores and catch-up progress
+    /// List the seats with their stores, releases and catch-up progress
     Seats(SeatsArgs),
     /// Permanently remove a lost store from its seat, so that a new node can take it
     Replace(ReplaceArgs),
     /// Change the number of seats; to grow, first start the new nodes with --spare
     Resize(ResizeArgs),
+    /// Show each seat's release; with --finish, enable the features that the previous release lacks
+    Upgrade(UpgradeArgs),
     /// Write a consistent snapshot of all keys to a file
     Backup(BackupArgs),
     /// Leave the shell
@@ -94,9 +96,9 @@ pub(crate) fn grammar() -> Command {
 }
 
 /// The command names, for completion.
-pub(super) const COMMANDS: [&str; 20] = [
+pub(super) const COMMANDS: [&str; 21] = [
     "put", "set", "swap", "update", "get", "erase", "owner", "watch", "keys", "locks", "sessions", "bucket",
-    "session", "status", "seats", "replace", "resize", "backup", "help", "exit",
+    "session", "status", "seats", "replace", "resize", "upgrade", "backup", "help", "exit",
 ];
 
 /// Splits typed or pasted text into commands. An open quote or a trailing backslash continues a command on the next
@@ -151,6 +153,7 @@ pub(super) fn parse(text: &str) -> Result<Line, Failure> {
         Ok(Commands::Seats(args)) => args.into(),
         Ok(Commands::Replace(args)) => args.into(),
         Ok(Commands::Resize(args)) => args.into(),
+        Ok(Commands::Upgrade(args)) => args.into(),
         Ok(Commands::Backup(args)) => args.into(),
         Ok(Commands::Exit) => return Ok(Line::Exit),
         Err(error) if !error.use_stderr() => return Ok(Line::Help(error.to_string())),

@@ -2,8 +2,8 @@
 
 use paxoskv_core::Severity;
 
-use super::Finding;
 use super::stores::Client;
+use super::{Finding, releases};
 
 pub(super) async fn check(client: &Client<'_>, given: &[String]) -> Vec<(String, Finding)> {
     let Some(findings) = client.at(given, async |cluster| cluster.findings(client.limit).await.ok()).await
@@ -19,5 +19,5 @@ pub(super) async fn check(client: &Client<'_>, given: &[String]) -> Vec<(String,
         Severity::Warning => Some((found.topic, Ok(format!("warning: {}", found.text)))),
         _ => Some((found.topic, Err(found.text))),
     };
-    findings.into_iter().filter_map(judge).collect()
+    findings.into_iter().filter(|found| found.topic != releases::TOPIC).filter_map(judge).collect()
 }

@@ -3,6 +3,7 @@
 mod disk;
 mod limits;
 mod nodes;
+mod releases;
 mod stores;
 
 use std::io::ErrorKind;

@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::{Finding, limits, stores};
+use super::{Finding, limits, releases, stores};
 use crate::cli::args::ConnectionArgs;
 use crate::cli::client::deadline::TIMEOUT;
 use crate::cli::client::oneshot;
@@ -69,6 +69,7 @@ pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) 
     let client = stores::Client { connection, secret, limit };
     all.extend(client.check(&given).await);
     all.extend(limits::check(&client, &given).await);
+    all.push(releases::check(&client, &given).await);
     all
 }
 

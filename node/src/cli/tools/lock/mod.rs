@@ -185,6 +185,9 @@ async fn request(
     if args.shared {
         lock = lock.shared();
     }
+    if let Some(holders) = args.limit {
+        lock = lock.limit(holders);
+    }
     lock = match session {
         Some(session) => lock.bound_to(session),
         None => lock.before_leaving(),
