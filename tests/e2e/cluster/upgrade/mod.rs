@@ -1,6 +1,7 @@
 //! Upgrades from the previous release.
 
 mod copies;
+mod finishing;
 mod seats;
 mod skipping;
 mod ttl;

@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use paxoskv_harness::history::judge;
-use paxoskv_harness::processes::{Cluster, Holder, Signal, program, run, until};
+use paxoskv_harness::processes::{Cluster, Holder, Process, Signal, instead, program, until};
 use xtask::history::{self, PREVIOUS_PROTOCOL};
 
 use crate::faults::kill::{length, load};
 
 /// A holder gives its lock up after half of this without an answer. A busy machine can stall for the default's half.
-const GRACE: [&str; 2] = ["--session-grace", "20s"];
+pub(super) const GRACE: [&str; 2] = ["--session-grace", "20s"];
 
 /// Three seats that run the program as it was before.
 pub(crate) fn of_before(before: &Path) -> Cluster {
@@ -19,6 +19,13 @@ pub(crate) fn of_before(before: &Path) -> Cluster {
     }
     cluster.complete();
     cluster
+}
+
+/// Restarts a seat with this binary, and waits until all seats are linked again.
+pub(super) fn restart(cluster: &mut Cluster, seat: u8, program: &Path) {
+    cluster.stop(seat, Signal::SIGTERM);
+    cluster.start_program(seat, program);
+    cluster.complete();
 }
 
 #[test]
@@ -53,17 +60,18 @@ fn seats_are_upgraded_one_by_one_and_one_goes_back() {
     cluster.unharmed();
 }
 
-/// The record format has not changed since the previous release, so a restored cluster can be downgraded too.
+/// A restored cluster starts with a finished upgrade, so going back takes the previous release's own `restore`.
 #[test]
-fn the_previous_release_opens_a_restored_store() {
-    let mut cluster = Cluster::up(&[]);
+fn the_previous_release_restores_a_backup_of_this_one() {
+    let (before, mut cluster) = (history::program(PREVIOUS_PROTOCOL), Cluster::up(&[]));
     cluster.run(1, &["put", "kept", "1"]).done();
     let file = cluster.folder().join("backup").display().to_string();
     cluster.run(1, &["backup", &file]).done();
     (1..=3).for_each(|seat| cluster.kill(seat));
     std::fs::remove_dir_all(cluster.data(1)).unwrap();
-    run(&["restore", &file, "--data", &cluster.data(1).display().to_string()]).done();
-    cluster.start_program(1, &history::program(PREVIOUS_PROTOCOL)).seats(true, 1);
+    let restore = ["restore", &file, "--data", &cluster.data(1).display().to_string()];
+    Process::start_by(&instead(&before), &restore, b"").end().done();
+    cluster.start_program(1, &before).seats(true, 1);
     assert_eq!(cluster.json(1, &["get", "kept"])["value"], 1);
 }
 
@@ -71,10 +79,10 @@ fn the_previous_release_opens_a_restored_store() {
 fn a_store_that_is_taken_out_ends_its_node_whatever_the_others_speak() {
     let before = history::program(PREVIOUS_PROTOCOL);
     for (seats, others) in [(program(), before.as_path()), (&before, program())] {
-        let mut cluster = of_before(others);
-        cluster.stop(3, Signal::SIGTERM);
-        cluster.start_program(3, seats);
-        cluster.complete();
+        let mut cluster = of_before(&before);
+        for (seat, program) in [(1, others), (2, others), (3, seats)] {
+            restart(&mut cluster, seat, program);
+        }
         cluster.run(1, &["replace", "3"]).done();
         let ended = cluster.node(3).end();
         assert!(ended.ended_by_error().contains("was taken out of seat 3"), "{ended:?}");

@@ -15,6 +15,9 @@ in_all_browsers!(
     tabs_of_two_releases_are_one_cluster_in_memory: long_in_firefox,
     tabs_of_two_releases_share_stores_and_the_lock_queue: long_in_firefox,
     tabs_of_two_releases_share_mutable_keys: long_in_firefox,
+    old_tabs_take_counting_holders_as_exclusive: long_in_firefox,
+    parties_of_two_releases_meet_at_a_barrier: long_in_firefox,
+    an_old_page_cannot_open_a_new_cluster: long_in_firefox,
 );
 
 /// Takes the lock `door` until `end` is called or it is lost.
@@ -154,6 +157,45 @@ fn tabs_of_two_releases_share_stores_and_the_lock_queue(kind: Kind) {
     assert_eq!(new.get("older")["value"], 1);
 }
 
+fn old_tabs_take_counting_holders_as_exclusive(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [old, new] = [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({})));
+    let try_with = "return cluster.lock('door', { ...given, ifAvailable: true }, Boolean)";
+    new.run(&HOLD.replace("'door',", "'door', { limit: 2 },"));
+    assert_eq!(new.run_with(try_with, json!({ "limit": 2 })), true);
+    for mode in ["exclusive", "shared"] {
+        assert_eq!(old.run_with(try_with, json!({ "mode": mode })), false, "{mode}");
+    }
+    assert_eq!(new.run("end(); return outcome"), "released");
+    old.run(HOLD);
+    assert_eq!(new.run_with(try_with, json!({ "limit": 2 })), false);
+}
+
+fn parties_of_two_releases_meet_at_a_barrier(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [old, new] = [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({})));
+    let arrive = "window.opened = cluster.barrier(given, 2, { timeout: 30_000 }).then(() => 'open', ({ code }) => code)";
+    for (first, second, name) in [(&old, &new, "old first"), (&new, &old, "new first")] {
+        first.run_with(arrive, json!(name));
+        second.run_with(arrive, json!(name));
+        assert_eq!([first, second].map(|tab| tab.run("return opened")), ["open", "open"], "{name}");
+    }
+}
+
+/// A new cluster starts with a finished upgrade, so its stores have a newer format.
+fn an_old_page_cannot_open_a_new_cluster(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let (new, old) = (joined(&browser, &site.url(), json!({})), browser.open(&site.before_url()));
+    old.ready();
+    new.up(3);
+    assert_eq!(new.put("before", json!(1))["won"], true);
+    assert_eq!(new.run("return (await cluster.upgrade()).finished"), true);
+    new.run("await cluster.leave()");
+    let ended =
+        old.run("return (await paxos.join('demo').then(({ closed }) => closed, (error) => error)).message");
+    assert!(ended.as_str().is_some_and(|message| message.contains("newer release")), "{ended}");
+}
+
 /// Its watches would miss swaps. A tab that joins later can still read and erase mutable keys.
 fn a_lite_tab_without_swaps_blocks_new_mutable_keys(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
@@ -206,6 +248,6 @@ fn seats_move_between_devices_of_two_releases() {
     assert_eq!(old.put("k", json!(2))["value"], 1);
     assert_eq!(a.put("later", json!(2))["won"], true);
 
-    let shrinking = a.run(&call("pkg", &format!("createRoom({{ relay: '{address}', shrink: true }})")));
-    old.run(&call(older, &format!("join({shrinking})")));
+    let shrinking = old.run(&call(older, &format!("createRoom({{ relay: '{address}', shrink: true }})")));
+    a.run(&call("pkg", &format!("join({shrinking})")));
 }
