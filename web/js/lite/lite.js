@@ -25,7 +25,7 @@ export { PaxosError };
 /** The methods that only the full builds have. */
 const MISSING =
   "keys watchPrefix erasePrefix expiry owner createBucket dropBucket locks query barrier register whereis monitor " +
-  "openSession resumeSession renewSession endSession replace resize status statuses";
+  "openSession resumeSession renewSession endSession replace resize upgrade finishUpgrade status statuses";
 
 export async function join(name, options) {
   const limits = known(options, "timeout transport throwOnLeave rejoin onCleared");
@@ -295,6 +295,8 @@ class Cluster {
 
   async lock(name, options, task) {
     if (task === undefined) [options, task] = [undefined, options];
+    // Web Locks cannot count their holders.
+    if (options?.limit) refuse("options.limit");
     const { by = true, ...how } = known(options, "timeout steal mode ifAvailable by");
     const id = ["lock", text(name, "name")];
     if (how.steal && (how.ifAvailable || how.mode === "shared")) {
@@ -459,7 +461,9 @@ class Cluster {
 }
 
 for (const name of MISSING.split(" ")) {
-  Cluster.prototype[name] = () => {
-    throw new PaxosError("Unsupported", `${name}: ${UNSUPPORTED}`);
-  };
+  Cluster.prototype[name] = () => refuse(name);
+}
+
+function refuse(name) {
+  throw new PaxosError("Unsupported", `${name}: ${UNSUPPORTED}`);
 }
