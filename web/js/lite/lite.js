@@ -296,7 +296,7 @@ class Cluster {
   async lock(name, options, task) {
     if (task === undefined) [options, task] = [undefined, options];
     // Web Locks cannot count their holders.
-    if (options?.limit) refuse("options.limit");
+    if (options?.limit) throw new PaxosError("Unsupported", `limit: ${UNSUPPORTED}`);
     const { by = true, ...how } = known(options, "timeout steal mode ifAvailable by");
     const id = ["lock", text(name, "name")];
     if (how.steal && (how.ifAvailable || how.mode === "shared")) {
@@ -461,9 +461,7 @@ class Cluster {
 }
 
 for (const name of MISSING.split(" ")) {
-  Cluster.prototype[name] = () => refuse(name);
-}
-
-function refuse(name) {
-  throw new PaxosError("Unsupported", `${name}: ${UNSUPPORTED}`);
+  Cluster.prototype[name] = () => {
+    throw new PaxosError("Unsupported", `${name}: ${UNSUPPORTED}`);
+  };
 }

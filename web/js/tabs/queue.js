@@ -168,11 +168,16 @@ export class Queue {
     return true;
   }
 
-  /** Ends the sessions of these rows: first of those who wait, so that they do not get the lock in between. */
+  /**
+   * Ends the sessions of these rows: first of those who wait, so that they do not get the lock in between.
+   *
+   * @param {import("../storage/queue_rows.js").Row[]} rows
+   */
   async #depose(rows, own, signals) {
     const [holders, waiters] = split(rows.filter(({ over }) => !over.aborted));
     for (const some of [waiters, holders]) {
       // The given session of a waiter, or of the thief, loses only this claim.
+      /** @type {(core: any, row: (typeof rows)[number]) => any} */
       const end = (core, { session, claim }) =>
         claim && (some === waiters || session === own) ? core.resignFor(claim.name, session) : core.endSession(session);
       await Promise.all(some.map((row) => this.#tab.call((core) => end(core, row), ...signals)));
