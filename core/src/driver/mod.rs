@@ -114,11 +114,10 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let mut commands = self.commands.fuse();
         let mut node =
             Running::new(replica, self.transport, &self.timer, self.published, self.survey, self.after_epoch);
-        let mut storage = Some(self.storage);
+        let (mut storage, mut sources) = (Some(self.storage), Sources::default());
         let mut applying = pin!(Fuse::terminated());
         let mut sleeping = pin!(Fuse::terminated());
         let mut sleeping_until = Duration::ZERO;
-        let mut sources = Sources::default();
         node.handle(Input::Tick);
         loop {
             node.update_quota(self.quota, storage.as_ref());
