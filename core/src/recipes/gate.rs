@@ -11,10 +11,10 @@ use std::pin::pin;
 use futures::future::{Either, select};
 
 use super::holding::{Holding, Try, put_unless_lost};
-use super::line::entry::{MaxHolders, read_slots};
+use super::line::entry::read_slots;
 use super::loss_notice::LossNotice;
 use super::marked::{gate, name_of_gate, place};
-use super::request::Request;
+use super::request::{MaxHolders, Request};
 use super::stealing::{Thief, end_session, loss_notice};
 use super::taking::{Otherwise, steal, take};
 use super::tenure::Tenure;

@@ -1,8 +1,9 @@
 //! Reads the holders of locks from their keys.
 
 use super::gate::is_waiting_at;
-use super::line::entry::{self, MaxHolders, admitted};
+use super::line::entry::{self, admitted};
 use super::marked::{gate, name_of_gate, writer_at_gate};
+use super::request::MaxHolders;
 use crate::api::call::Call;
 use crate::api::{Found, Listed};
 use crate::codec::Reader;

@@ -5,9 +5,8 @@ use std::pin::pin;
 
 use super::holders::{list_holders, list_sharers};
 use super::holding::{Holding, holding};
-use super::line::entry::MaxHolders;
 use super::release::release;
-use super::request::Request;
+use super::request::{MaxHolders, Request};
 use super::taking::{Otherwise, request};
 use super::tenure::{Latch, Tenure, tenure_methods};
 use crate::api::call::{BoxFuture, Caller, due_method, timeout_method};

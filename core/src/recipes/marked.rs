@@ -4,7 +4,6 @@
 //! stands in for that key, and has the counter for good. Readers of the [earlier recipe](super::gate) hold *places*,
 //! the keys `[name, 0]`, `[name, 1]` and so on.
 
-use super::line::entry::{LineValue, MaxHolders, Stage};
 use crate::api::Found;
 use crate::codec::Reader;
 use crate::types::{Bucket, Error, Generation, Key, KeyId, LOCKS, Value};
@@ -33,14 +32,8 @@ pub(super) fn place(name: &str, number: u64) -> Result<Key, Error> {
     Key::new(&(name, number))
 }
 
-pub(super) fn value_in_place(found: &Found) -> Option<LineValue> {
-    let (token, holder) = split_number(found)?;
-    let (stage, since) = (Stage::Numbered { ticket: Generation(token) }, found.entry().request.unix_ms());
-    Some(LineValue { max_holders: MaxHolders::Unlimited, stage, since, holder })
-}
-
-/// Decodes `[number, holder]`.
-fn split_number(found: &Found) -> Option<(u64, Value)> {
+/// Decodes `[number, holder]`. In a place, the number is the holder's fencing token.
+pub(super) fn split_number(found: &Found) -> Option<(u64, Value)> {
     let mut both = Reader::new(found.cbor());
     let number = both.array_of(2).and_then(|()| both.uint()).ok()?;
     Some((number, Value::from_cbor(found.cbor().get(both.position()..)?).ok()?))

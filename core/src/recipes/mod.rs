@@ -23,6 +23,7 @@
 //! Every wait accepts a timeout, which covers the whole wait. If the node's sessions are suspended during a wait,
 //! because it lost contact with a quorum, the wait restarts at the back of the queue.
 
+mod acquiring;
 mod barrier;
 #[doc(hidden)]
 pub mod delegated;

@@ -17,6 +17,4 @@ super::group::group! { $ lines:
     counters_end_below_floor: CountersEndBelowFloor,
     /// A counter is erased only if its line is empty, or an exclusive request would find the lock free.
     counters_outlast_their_lines: CountersOutlastTheirLines,
-    /// A backup records a counter's last ticket, so that a restore without a clock continues above it.
-    backups_count_tickets: BackupsCountTickets,
 }

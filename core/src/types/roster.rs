@@ -6,8 +6,8 @@ use crate::codec::{Hex, Malformed, Reader, Wire, Writer, decode, encode, wire_st
 use crate::sorted::Gather;
 
 use super::{
-    Bucket, ClusterId, Epoch, Founding, Generation, Key, KeyId, Retired, Seat, SeatState, SeatStatus, Status,
-    StoreId, Value, quorum,
+    Bucket, ClusterId, Epoch, Generation, Key, KeyId, Retired, Seat, SeatState, SeatStatus, Status, StoreId,
+    Value, quorum,
 };
 
 /// The assignment of a store to a seat.
@@ -35,6 +35,43 @@ pub struct Bootstrap {
 }
 
 wire_struct!(Bootstrap { cluster, cluster_size, seats });
+
+/// The value of the register `$founding`.
+pub(crate) struct Founding {
+    pub(crate) bootstrap: Bootstrap,
+    /// The protocol version whose upgrade is finished from the start. `None` if some of the first seats are older.
+    pub(crate) finished: Option<u32>,
+}
+
+impl Founding {
+    pub(crate) fn from_value(value: &Value) -> Option<Self> {
+        decode(value.cbor()).ok()
+    }
+}
+
+impl Wire for Founding {
+    /// Omits a missing version, so that the previous release can read the value.
+    fn write(&self, w: &mut Writer) {
+        let Bootstrap { cluster, cluster_size, seats } = &self.bootstrap;
+        w.array(3 + usize::from(self.finished.is_some()));
+        cluster.write(w);
+        cluster_size.write(w);
+        seats.write(w);
+        if let Some(protocol) = self.finished {
+            protocol.write(w);
+        }
+    }
+    fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let fields = r.array()?;
+        let bootstrap =
+            Bootstrap { cluster: Wire::read(r)?, cluster_size: Wire::read(r)?, seats: Wire::read(r)? };
+        match fields {
+            3 => Ok(Self { bootstrap, finished: None }),
+            4 => Ok(Self { bootstrap, finished: Some(Wire::read(r)?) }),
+            _ => Err(r.malformed("a bootstrap of 3 or 4 fields")),
+        }
+    }
+}
 
 /// A reconfiguration: the assignment of stores to seats in the next epoch.
 ///

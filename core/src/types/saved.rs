@@ -2,7 +2,6 @@
 
 use super::{Entry, Epoch, Generation, KeyId, NextRoster, SESSIONS};
 use crate::codec::wire_struct;
-use crate::rules::Rules;
 
 /// A key in a backup. See [`Cluster::backup`](crate::Cluster::backup).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,7 +42,6 @@ impl SavedKey {
         }
         // No lock is held after a restore, so only the next token matters.
         if let Some(last) = entry.and_then(|entry| id.last_ticket(generation, entry)) {
-            let last = if Rules::of_thread().backups_count_tickets() { last } else { generation };
             return Some(Self { id: id.clone(), generation: last.next(), entry: None });
         }
         let is_bound = entry.is_some_and(|entry| entry.leases.iter().any(|lease| lease.session().is_some()));

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use super::{Bootstrap, Entry, KeyId, NodeId, Seat, SeatState, StoreId, Value};
-use crate::codec::{Malformed, Reader, Wire, Writer, decode, encode, wire_struct};
+use super::{Entry, KeyId, NodeId, Seat, SeatState, StoreId};
+use crate::codec::{encode, wire_struct};
 
 /// Has a key for each protocol version that all seats must speak from then on.
 pub(crate) const UPGRADES: &str = "$upgrade";
@@ -19,43 +19,6 @@ impl Entry {
     /// The only entry of such a key. So a store can also derive it from a bootstrap.
     pub(crate) fn of_upgrade() -> Self {
         Self::of_end()
-    }
-}
-
-/// The value of the register `$founding`.
-pub(crate) struct Founding {
-    pub(crate) bootstrap: Bootstrap,
-    /// The protocol version whose upgrade is finished from the start. `None` if some of the first seats are older.
-    pub(crate) finished: Option<u32>,
-}
-
-impl Founding {
-    pub(crate) fn from_value(value: &Value) -> Option<Self> {
-        decode(value.cbor()).ok()
-    }
-}
-
-impl Wire for Founding {
-    /// Omits a missing version, so that the previous release can read the value.
-    fn write(&self, w: &mut Writer) {
-        let Bootstrap { cluster, cluster_size, seats } = &self.bootstrap;
-        w.array(3 + usize::from(self.finished.is_some()));
-        cluster.write(w);
-        cluster_size.write(w);
-        seats.write(w);
-        if let Some(protocol) = self.finished {
-            protocol.write(w);
-        }
-    }
-    fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let fields = r.array()?;
-        let bootstrap =
-            Bootstrap { cluster: Wire::read(r)?, cluster_size: Wire::read(r)?, seats: Wire::read(r)? };
-        match fields {
-            3 => Ok(Self { bootstrap, finished: None }),
-            4 => Ok(Self { bootstrap, finished: Some(Wire::read(r)?) }),
-            _ => Err(r.malformed("a bootstrap of 3 or 4 fields")),
-        }
     }
 }
 

@@ -6,12 +6,11 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::{Span, error_span};
 
-use super::{NativeBuilder, NativeNode};
+use super::NativeBuilder;
 
 /// After this long a start continues, and reports whatever is still in use.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -68,17 +67,12 @@ impl Attempt {
         });
         result.await.ok()
     }
-
-    /// Guards a node until its start has returned it.
-    pub(super) fn guard(&self, node: &NativeNode) -> LeaveOnDrop<'_> {
-        LeaveOnDrop { attempt: self, node: Some(node.clone()), runtime: Handle::current() }
-    }
 }
 
 /// Dropping it makes later starts wait for `done`.
-struct Cleanup<'a> {
-    attempt: &'a Attempt,
-    done: watch::Receiver<()>,
+pub(super) struct Cleanup<'a> {
+    pub(super) attempt: &'a Attempt,
+    pub(super) done: watch::Receiver<()>,
 }
 
 impl Drop for Cleanup<'_> {
@@ -87,32 +81,8 @@ impl Drop for Cleanup<'_> {
     }
 }
 
-/// Stops a node whose start was cancelled or has failed, so that nobody has its handle.
-pub(super) struct LeaveOnDrop<'a> {
-    attempt: &'a Attempt,
-    node: Option<NativeNode>,
-    runtime: Handle,
-}
-
-impl LeaveOnDrop<'_> {
-    pub(super) fn disarm(mut self) {
-        self.node = None;
-    }
-}
-
-impl Drop for LeaveOnDrop<'_> {
-    fn drop(&mut self) {
-        let Some(node) = self.node.take() else { return };
-        let (running, done) = watch::channel(());
-        drop(Cleanup { attempt: self.attempt, done });
-        self.runtime.spawn(async move {
-            node.leave().await;
-            drop(running);
-        });
-    }
-}
-
-#[cfg(all(test, feature = "disk"))]
+#[cfg(test)]
+#[cfg(feature = "disk")]
 mod tests {
     use std::sync::{Arc, mpsc};
 

@@ -60,7 +60,8 @@ pub(super) fn check(folder: &Path) -> Result<(), StorageError> {
     )))
 }
 
-#[cfg(all(test, feature = "_ws"))]
+#[cfg(test)]
+#[cfg(feature = "_ws")]
 mod tests {
     use paxoskv_core::memory::{MemoryStorage, Network};
     use paxoskv_core::storage::{Batch, Storage};

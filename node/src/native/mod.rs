@@ -24,6 +24,7 @@ mod start;
 mod start_error;
 #[cfg(feature = "libp2p-behaviour")]
 mod swarm;
+mod unclaimed;
 #[cfg(feature = "_ws")]
 mod ws;
 

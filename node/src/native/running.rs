@@ -11,7 +11,6 @@ use std::time::Duration;
 
 #[cfg(feature = "_ws")]
 use axum::Router;
-use futures::StreamExt;
 use paxoskv_core::Transport;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::storage::{Batch, Capacity, Loaded, NoStorage, StorageError};
@@ -27,6 +26,7 @@ use tracing::Instrument;
 #[cfg(feature = "disk")]
 use tracing::info;
 
+#[cfg(feature = "disk")]
 use super::attempt::Attempt;
 #[cfg(feature = "_ws")]
 use super::links::TlsFailures;
@@ -175,16 +175,6 @@ impl NativeNode {
         });
         let Place { address, join_addresses, folder } = place;
         Self { address, join_addresses, folder, router: None, instance: Some(state), end, ..self }
-    }
-
-    /// Waits until the driver has loaded and checked the store, after which it publishes a status.
-    pub(super) async fn opened(self, attempt: &Attempt) -> Result<Self, StartError> {
-        let unclaimed = attempt.guard(&self);
-        if self.cluster.statuses().next().await.is_none() {
-            self.ended().await?;
-        }
-        unclaimed.disarm();
-        Ok(self)
     }
 
     /// Returns the [`Cluster`] handle, which provides puts, gets, locks and all other operations.

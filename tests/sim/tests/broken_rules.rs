@@ -62,7 +62,6 @@ const BY_STEPS: &[&str] = &[
     "waiters_confirm_their_entry",
     "counters_end_below_floor",
     "counters_outlast_their_lines",
-    "backups_count_tickets",
     "shared_votes_by_proposal",
     "shared_votes_are_durable",
     "shared_votes_have_flags",

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use futures::future::{Either, select, select_all};
 
-use super::entry::{self, MaxHolders, Queued, Stage};
+use super::entry::{self, Queued, Stage};
 use crate::api::call::{BoxFuture, Call};
 use crate::api::{Consistency, Listed};
 use crate::driver::Deadline;
-use crate::recipes::request::Request;
+use crate::recipes::request::{MaxHolders, Request};
 use crate::rules::Rules;
 use crate::types::{Error, Generation, RequestId};
 

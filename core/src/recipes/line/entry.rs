@@ -4,37 +4,10 @@ use crate::api::call::Call;
 use crate::api::{Consistency, Found, Listed};
 use crate::codec::{decode, wire_enum, wire_struct};
 use crate::recipes::marked;
+use crate::recipes::request::MaxHolders;
 use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::types::{Bucket, Class, Error, Generation, Key, KeyId, LOCKS, RequestId, SessionId, Value};
-
-/// How many may hold a lock together with a request, including that one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::recipes) enum MaxHolders {
-    AtMost { holders: u32 },
-    Unlimited,
-}
-
-wire_enum!(MaxHolders, "a lock's limit" { 0 => AtMost { holders }, 1 => Unlimited {} });
-
-impl MaxHolders {
-    pub(in crate::recipes) const EXCLUSIVE: Self = Self::AtMost { holders: 1 };
-
-    /// Whether one more fits beside this many.
-    pub(super) fn has_room(self, others: usize) -> bool {
-        !matches!(self, Self::AtMost { holders } if others >= holders as usize)
-    }
-
-    /// The limit that applies to a request with this one, if it is behind a request with `ahead`.
-    pub(super) fn behind(self, ahead: Self) -> Self {
-        let applies = ahead == Self::EXCLUSIVE || Rules::of_thread().lowest_limit_applies();
-        if applies { self.min(ahead) } else { self }
-    }
-
-    pub(super) fn class(self) -> Class {
-        if self == Self::Unlimited { Class::Shared } else { Class::Limited }
-    }
-}
 
 /// How far a request has got. Only a `Numbered` one can have been granted, so others may erase any other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,11 +50,8 @@ pub(in crate::recipes) struct Queued {
 impl Queued {
     /// Reads an entry of a line. The holder of a gate's place counts as a shared request in that line.
     pub(in crate::recipes) fn read(Listed { key, found }: Listed) -> Option<Self> {
-        let value = if key.line_name().is_some() {
-            decode(found.cbor()).ok()?
-        } else {
-            marked::value_in_place(&found)?
-        };
+        let value =
+            if key.line_name().is_some() { decode(found.cbor()).ok()? } else { value_in_place(&found)? };
         Some(Self { key, found, value })
     }
 
@@ -114,6 +84,12 @@ impl Queued {
         let holder = self.found.as_claim(self.value.holder.clone(), self.value.since);
         holder.with_token(self.ticket().unwrap_or_default())
     }
+}
+
+fn value_in_place(found: &Found) -> Option<LineValue> {
+    let (token, holder) = marked::split_number(found)?;
+    let (stage, since) = (Stage::Numbered { ticket: Generation(token) }, found.entry().request.unix_ms());
+    Some(LineValue { max_holders: MaxHolders::Unlimited, stage, since, holder })
 }
 
 /// Lists the whole line of a lock in order.

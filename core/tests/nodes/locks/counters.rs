@@ -105,10 +105,9 @@ fn a_restore_without_a_clock_continues_above_the_tickets() {
 
 #[test]
 fn each_rule_of_counters_is_needed() {
-    let needs: [(Rule, fn()); 3] = [
+    let needs: [(Rule, fn()); 2] = [
         (Rule::CountersEndBelowFloor, a_counter_above_the_floor_stays),
         (Rule::CountersOutlastTheirLines, a_counter_outlasts_its_holders),
-        (Rule::BackupsCountTickets, a_restore_without_a_clock_continues_above_the_tickets),
     ];
-    assert_eq!(needs.map(|(rule, test)| Rules::without(rule).fail(test)), [true; 3]);
+    assert_eq!(needs.map(|(rule, test)| Rules::without(rule).fail(test)), [true; 2]);
 }
