@@ -1,6 +1,6 @@
 //! Follows the node's view of its cluster: the seats' peer IDs, and the links that it does not need.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 
 use libp2p::PeerId;
 use paxoskv_core::transport::{LinkId, Overview};
@@ -39,6 +39,8 @@ impl Review {
     }
 }
 
+type Holder = (Seat, StoreId, PeerId);
+
 /// What the latest review has shown.
 #[derive(Default)]
 pub(super) struct Reviewed {
@@ -46,7 +48,7 @@ pub(super) struct Reviewed {
     pub(super) has_begun: bool,
     /// The peers with announced addresses in the schedule.
     pub(super) announced: HashSet<PeerId>,
-    seats: BTreeMap<Seat, (StoreId, PeerId)>,
+    seats: Vec<Holder>,
     pub(super) unneeded: Option<Vec<(LinkId, PeerId)>>,
 }
 
@@ -63,17 +65,17 @@ impl Reviewed {
     pub(super) fn update(&mut self, Review { members, .. }: Review) -> Changes {
         self.has_begun = true;
         // A holder that announces no address keeps its peer ID while it has no link.
-        let earlier = |store| self.seats.values().find(|(known, _)| *known == store).map(|(_, peer)| *peer);
+        let earlier = |store| self.seats.iter().find(|(_, known, _)| *known == store).map(|(.., peer)| *peer);
         let holder =
-            |member: &Member| Some((member.seat?, (member.store, member.peer.or(earlier(member.store))?)));
-        let seats: BTreeMap<_, _> = members.iter().filter_map(holder).collect();
+            |member: &Member| Some((member.seat?, member.store, member.peer.or(earlier(member.store))?));
+        let seats: Vec<Holder> = members.iter().filter_map(holder).collect();
         let (unseated, seated) = (lacking(&self.seats, &seats), lacking(&seats, &self.seats));
         self.seats = seats;
 
         let addresses: Vec<Address> = members.into_iter().flat_map(|member| member.addresses).collect();
         let is_current = |peer: &PeerId| {
             addresses.iter().any(|address| address.peer == Some(*peer))
-                || self.seats.values().any(|(_, holder)| holder == peer)
+                || self.seats.iter().any(|(.., holder)| holder == peer)
         };
         let obsolete = self.announced.extract_if(|peer| !is_current(peer)).collect();
         let is_restored =
@@ -84,10 +86,7 @@ impl Reviewed {
 }
 
 /// The seats of `one` that have another peer in `other`, or none.
-fn lacking(
-    one: &BTreeMap<Seat, (StoreId, PeerId)>,
-    other: &BTreeMap<Seat, (StoreId, PeerId)>,
-) -> Vec<(Seat, PeerId)> {
-    let pairs = one.iter().map(|(seat, (_, peer))| (*seat, *peer));
-    pairs.filter(|(seat, peer)| other.get(seat).is_none_or(|(_, theirs)| theirs != peer)).collect()
+fn lacking(one: &[Holder], other: &[Holder]) -> Vec<(Seat, PeerId)> {
+    let pair = |(seat, _, peer): &Holder| (*seat, *peer);
+    one.iter().map(pair).filter(|own| !other.iter().any(|theirs| pair(theirs) == *own)).collect()
 }
