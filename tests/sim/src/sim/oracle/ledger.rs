@@ -3,8 +3,9 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
+use paxoskv_core::codec::Reader;
 use paxoskv_core::{
-    Ballot, Bootstrap, Entry, Generation, KeyId, KeyVersion, Lease, Register, RequestId, StoreId,
+    Ballot, Bootstrap, Entry, Generation, KeyId, KeyVersion, Lease, Register, RequestId, StoreId, Value,
 };
 
 use super::rosters::Rosters;
@@ -58,11 +59,16 @@ pub struct Ledger {
     written: BTreeMap<Lease, KeyVersion>,
     choices: u64,
     /// Whether the bootstrap has finished the upgrade. Stores then derive its key, without any vote.
-    pub(super) starts_finished: bool,
+    starts_finished: bool,
 }
 
 impl Ledger {
-    pub(super) fn new(bootstrap: &Bootstrap) -> Self {
+    pub(super) fn of_bootstrap(value: &Value) -> Option<Self> {
+        let starts_finished = Reader::new(value.cbor()).array() == Ok(4);
+        Some(Self { starts_finished, ..Self::new(&Bootstrap::from_value(value)?) })
+    }
+
+    fn new(bootstrap: &Bootstrap) -> Self {
         let (proposals, chosen, ended, written) = Default::default();
         Self {
             rosters: Rosters::new(bootstrap),

@@ -15,11 +15,10 @@ mod rosters;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use paxoskv_core::codec::Reader;
 use paxoskv_core::paxos::{Acceptor, AcceptorState, QueryId};
 use paxoskv_core::storage::Batch;
 use paxoskv_core::wire::Message;
-use paxoskv_core::{Ballot, Bootstrap, ClusterId, Epoch, KeyId, Lease, Opening, Register};
+use paxoskv_core::{Ballot, ClusterId, Epoch, KeyId, Lease, Opening, Register};
 
 use super::disk::{Disk, ended_page, is_bootstrap};
 pub use ledger::{Choice, Ledger};
@@ -108,13 +107,8 @@ impl Oracle {
         let Some(cluster_id) = disk.cluster_id else { return Ok(()) };
         if !self.ledgers.contains_key(&cluster_id) {
             let row = changed.iter().find(|(id, _)| is_bootstrap(id));
-            if let Some(value) = row.and_then(|(_, row)| Some(&row.state.entry()?.value))
-                && let Some(bootstrap) = Bootstrap::from_value(value)
-            {
-                let mut ledger = Ledger::new(&bootstrap);
-                ledger.starts_finished = Reader::new(value.cbor()).array() == Ok(4);
-                self.ledgers.insert(cluster_id, ledger);
-            }
+            let ledger = row.and_then(|(_, row)| Ledger::of_bootstrap(&row.state.entry()?.value));
+            self.ledgers.extend(ledger.map(|ledger| (cluster_id, ledger)));
         }
         if disk.voted_in != voted_in {
             // An entry taken over from a store that already votes in this epoch becomes this store's own vote.
