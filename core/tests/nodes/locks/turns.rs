@@ -87,13 +87,22 @@ fn rivals(site: &mut Site, way: Way, hosts: &[u8]) -> Rc<RefCell<Vec<u32>>> {
     counts
 }
 
+/// The fewest cycles that a client may have when another has `most`. Readers wait for nobody, so each has the rate that
+/// its own route to the seats allows.
+fn least(way: Way, most: u32) -> u32 {
+    if way == Way::Shared { most / 2 } else { most - 2 }
+}
+
 #[test]
 fn equal_clients_get_equal_shares() {
     fn schedule(way: Way, hosts: &[u8]) {
         let mut site = Site::new();
         let counts = rivals(&mut site, way, hosts);
         site.until(|| counts.borrow().contains(&8));
-        assert!(counts.borrow().iter().all(|count| *count >= 6), "{way:?} at {hosts:?}: {counts:?}");
+        assert!(
+            counts.borrow().iter().all(|count| *count >= least(way, 8)),
+            "{way:?} at {hosts:?}: {counts:?}"
+        );
     }
     for way in [Way::Lock, Way::Ttl, Way::Shared, Way::Election, Way::Http] {
         schedule(way, &[1, 1, 1, 2, 3, OBSERVER]);
@@ -111,7 +120,7 @@ fn shares_are_equal_between_seats_that_have_no_link() {
             site.pass(10_000);
             let counts = rivals(&mut site, way, &[one, one, other]);
             site.until(|| counts.borrow().contains(&16));
-            let is_fair = counts.borrow().iter().all(|count| *count >= 14);
+            let is_fair = counts.borrow().iter().all(|count| *count >= least(way, 16));
             assert!(is_fair, "{way:?} at {one} and {other}: {counts:?}");
         }
     }
