@@ -12,6 +12,7 @@ use tracing::{Instrument, Span, debug, debug_span};
 use super::Cluster;
 use super::found::{Found, State};
 use crate::driver::{Command, Deadline};
+use crate::replica::MAX_HEAD_START;
 use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, Lease, SwapId};
 use crate::wire::{Op, Outcome, Version};
 
@@ -211,6 +212,11 @@ impl Call {
     /// Whether the call's deadline has passed.
     pub(crate) fn is_due(&self) -> bool {
         self.due.at().is_some_and(|due| due <= self.cluster.now())
+    }
+
+    /// Whether a step's timeout can be that of the call. The seat of a forwarded step reports it a little early.
+    pub(crate) fn is_nearly_due(&self) -> bool {
+        self.due.at().is_some_and(|due| due <= self.cluster.now().saturating_add(2 * MAX_HEAD_START))
     }
 
     /// Resolves at the call's deadline, or when the node stops.

@@ -88,7 +88,7 @@ impl Request<'_> {
                 match put.erasable_as(nonce).mutable().await {
                     // An ordinary nonce can perish in the queue.
                     Err(Error::LeaseEnded) => nonce = call.lasting_nonce(),
-                    Err(Error::Timeout { .. }) if !call.is_due() => {}
+                    Err(Error::Timeout { .. }) if !call.is_nearly_due() => {}
                     // A reader of the earlier recipe only passes through the gate.
                     Ok(other)
                         if other.found().entry().is_awaited() && other.found().entry().is_erasable() =>

@@ -86,6 +86,7 @@ use registers::{Registers, rosters};
 use runtime::{Context, Event, Outbox};
 pub use runtime::{Input, Output, Setup};
 pub(crate) use runtime::{Liveness, Timer, Timers};
+pub(crate) use time::constants::remote::MAX_HEAD_START;
 use time::{Pace, Probes};
 
 /// The random stream of the nonce that identifies this process. The replica uses stream 0, and its handle stream 1.

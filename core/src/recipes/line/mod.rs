@@ -106,6 +106,7 @@ impl Request<'_> {
             Ok(if ahead.is_blocking() { Passage::Blocked } else { Passage::Admitted(ticket) })
         };
         match steps.await {
+            Err(error @ Error::Timeout { .. }) if call.is_nearly_due() => Err(error),
             // A write that was held up can have an unknown outcome.
             Err(Error::LeaseEnded | Error::WriteOnce | Error::Timeout { .. }) if !call.is_due() => {
                 own.abandon();

@@ -42,7 +42,7 @@ impl<'a> OwnEntry<'a> {
                     });
                 }
                 Ok(_) => slots = slots.saturating_mul(SPREAD),
-                Err(Error::Timeout { .. }) if !call.is_due() => {}
+                Err(Error::Timeout { .. }) if !call.is_nearly_due() => {}
                 Err(error) => return Err(error),
             }
             // A late copy of the put could still win, and would never publish a ticket.
