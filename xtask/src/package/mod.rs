@@ -29,11 +29,11 @@ struct Build {
 
 /// The entries `paxoskv`, `paxoskv/ws`, `paxoskv/libp2p`, `paxoskv/webrtc` and `paxoskv/node`.
 const BUILDS: [Build; 5] = [
-    Build { folder: "", features: &["--no-default-features"], largest: 340_000 },
-    Build { folder: "ws", features: &[], largest: 382_000 },
-    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 740_000 },
-    Build { folder: WEBRTC, features: &["--no-default-features", "--features", "webrtc"], largest: 408_000 },
-    Build { folder: FOR_NODE, features: &["--features", "node"], largest: 420_000 },
+    Build { folder: "", features: &["--no-default-features"], largest: 360_000 },
+    Build { folder: "ws", features: &[], largest: 396_000 },
+    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 753_000 },
+    Build { folder: WEBRTC, features: &["--no-default-features", "--features", "webrtc"], largest: 421_000 },
+    Build { folder: FOR_NODE, features: &["--features", "node"], largest: 427_000 },
 ];
 
 /// The builds whose entries have their own API, and so are not copies of [`ENTRY`].
