@@ -65,8 +65,7 @@ use crate::rules::Rules;
 use crate::storage::Loaded;
 use crate::timer::{Moment, earlier};
 use crate::transport::{LinkId, Transport};
-use crate::types::KeyId;
-use crate::types::{Counters, Epoch, Error, Lease, Round, Seat, StoreId};
+use crate::types::{Counters, Epoch, Error, KeyId, Lease, Round, Seat, StoreId};
 use crate::wire::PROTOCOL;
 
 use client::status::Published;

@@ -97,22 +97,23 @@ impl Replica {
         self.registers.relay_decision(&mut self.cx.outbox, self.peers.electorate(), slot, generation);
         let (cx, records) = (&mut self.cx, &self.registers.table.records);
         let stamp = records.learned(slot, generation).and_then(Entry::stamp);
+        let id = records.id(slot);
+        let system_id = id.filter(|id| id.is_system());
         if let Some(stamp) = stamp {
             if stamp.is_tombstone {
                 self.registers.undecided.add_new(cx, slot, stamp.revision, 0);
-            } else if let Some(session) = records.id(slot).and_then(SessionId::of_state) {
+            } else if let Some(session) = system_id.and_then(SessionId::of_state) {
                 expiry::start_timer(&cx.me, &mut self.store.ttl_timers, records, session);
             }
-        } else if let Some(session) = records.lease_of_end(slot).and_then(|lease| lease.session()) {
+        } else if let Some(session) = system_id.and_then(Lease::of_end).and_then(|lease| lease.session()) {
             self.store.ttl_timers.remove(session);
         }
-        if records.id(slot).is_some_and(|id| id.is_in(UPGRADES)) {
+        if system_id.is_some_and(|id| id.is_in(UPGRADES)) {
             self.membership.is_upgrade_finished =
                 records.learned_once(&KeyId::of_upgrade(PROTOCOL)).is_some();
             self.peers.review(cx, &self.membership);
         }
-        let Some(id) = records.id(slot).filter(|id| self.catch_up.is_busy() || Bootstrap::decides_seats(id))
-        else {
+        let Some(id) = id.filter(|id| self.catch_up.is_busy() || Bootstrap::decides_seats(id)) else {
             return;
         };
         let register = Register { id: id.clone(), generation };

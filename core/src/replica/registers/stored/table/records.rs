@@ -460,7 +460,7 @@ impl Records {
 
     /// The lease whose end a register decides, if it is an end register.
     pub(crate) fn lease_of_end(&self, slot: Slot) -> Option<Lease> {
-        Lease::of_end(self.id(slot)?)
+        Lease::of_end(self.id(slot).filter(|id| id.is_system())?)
     }
 
     /// The keys above `after` in listing order, each with its record in a backup, if it has one.
