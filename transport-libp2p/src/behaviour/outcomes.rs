@@ -82,7 +82,7 @@ impl Behaviour {
         }
     }
 
-    /// Closes the circuits with limits that the behaviour has dialled in vain, because a link came up on another.
+    /// Closes the circuits with limits that the behaviour has dialled but not used, because a link came up on another.
     pub(super) fn close_spare_circuits(&mut self, peer: PeerId) {
         let Some(linked) = self.schedule.link_to(&peer) else { return };
         let spare = self.connections.iter().filter(|(id, known)| {
