@@ -1,5 +1,5 @@
-// The options `storage` and `links` of `join`. docs/reference/hooks.md has the full contracts, and "paxoskv/testing"
-// checks an implementation against them.
+// The options `storage` and `links` of `join`. docs/reference/stores-and-transports.md has the full contracts, and
+// "paxoskv/testing" checks an implementation against them.
 
 /** A `Uint8Array` that has a whole, unshared buffer to itself. */
 type Bytes = ReturnType<Uint8Array["slice"]>;

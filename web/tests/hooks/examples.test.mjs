@@ -1,4 +1,4 @@
-// The examples of docs/reference/hooks.md.
+// The examples of docs/reference/stores-and-transports.md.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -9,7 +9,7 @@ const cwd = new URL("../../examples/members/", import.meta.url);
 const env = { ...process.env, DENO_NO_UPDATE_CHECK: "1" };
 const run = (program, ...words) => execFileSync(program, words, { cwd, env, encoding: "utf8", timeout: 300_000 });
 const read = (path) => readFileSync(new URL(path, cwd), "utf8");
-const page = read("../../../docs/reference/hooks.md");
+const page = read("../../../docs/reference/stores-and-transports.md");
 
 test("the page shows how the example hooks are checked", () => {
   const blocks = [...page.matchAll(/```js\n(.*?)```/gs)].map(([, code]) => code);

@@ -39,9 +39,10 @@ pages! {
     operations_recovery: "operations/recovery",
     operations_upgrades: "operations/upgrades",
     reference_cli: "reference/cli",
-    reference_hooks: "reference/hooks",
     reference_http: "reference/http",
+    reference_http_client: "reference/http-client",
     reference_javascript: "reference/javascript",
+    reference_stores_and_transports: "reference/stores-and-transports",
     reference_webrtc: "reference/webrtc",
 }
 

@@ -9,8 +9,14 @@ const START: &str = "for seat in 1 2 3; do paxoskv node $seat 2> node-$seat.log 
 const SHOWN: [&str; 4] = ["ini", "mermaid", "sql", "text"];
 
 /// Pages that show Cargo commands or manifests, which are not run.
-const WITH_CARGO: [&str; 6] =
-    ["../README", "reference/hooks", "start/browser", "start/cli", "start/rust", "start/workers"];
+const WITH_CARGO: [&str; 6] = [
+    "../README",
+    "reference/stores-and-transports",
+    "start/browser",
+    "start/cli",
+    "start/rust",
+    "start/workers",
+];
 
 /// Tested files that contain the Rust blocks of all pages. The README's are doc tests, included by `node/src/lib.rs`.
 const RUST_SOURCES: [&str; 5] = [

@@ -1,4 +1,4 @@
-// The hooks for React: see docs/reference/javascript.md.
+// The hooks for React: see docs/reference/react.md.
 
 import { join } from "paxoskv";
 import { useCluster, useKey, useLeader } from "paxoskv/react";

@@ -1,4 +1,4 @@
-// The HTTP client: see docs/reference/javascript.md.
+// The HTTP client: see docs/reference/http-client.md.
 
 import { connect } from "paxoskv/http";
 

@@ -1,4 +1,4 @@
-// A page that is not a member: see docs/reference/javascript.md.
+// A page that is not a member: see docs/reference/http-client.md.
 
 import { connect } from "paxoskv/http";
 

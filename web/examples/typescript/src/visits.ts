@@ -1,4 +1,4 @@
-// The code of docs/reference/javascript.md.
+// The code of docs/reference/http-client.md.
 
 import { connect } from "paxoskv/http";
 
