@@ -1,4 +1,4 @@
-//! Embeds the web page: `web/www`, and the modules of `web/js` that it imports. No WebAssembly is among them.
+//! Embeds the web page: `www`, and the modules of `js` that it imports. No WebAssembly is among them.
 //!
 //! `www` and `js` in this crate are symbolic links, which `cargo package` replaces with the files.
 

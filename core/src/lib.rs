@@ -68,8 +68,8 @@
 //! | [`codec`] | The CBOR encoding of each type |
 //!
 //! To read the implementation, start with [`paxos`]. Continue with [`replica`], which documents how it is driven, its
-//! invariant and its components. The safety argument is in the repository's `docs/internals/protocol.md`, and its
-//! terms are in `docs/glossary.md`.
+//! invariant and its components.
+// The safety argument is in `docs/internals/protocol.md`, and its terms are in `docs/glossary.md`.
 
 mod api;
 pub mod codec;

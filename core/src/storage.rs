@@ -92,7 +92,7 @@ pub enum StorageError {
 /// }
 /// ```
 ///
-/// See `core/examples/own_storage.rs` for an implementation that keeps its records in a file.
+/// The example `own_storage` of `paxoskv-core` is an implementation that keeps its records in a file.
 pub trait Storage {
     /// Opens the store: durably increments its opening and reads all records, **in one transaction**.
     ///

@@ -157,7 +157,7 @@ pub trait Overview {
 /// }
 /// ```
 ///
-/// See `core/examples/own_transport.rs` for an implementation that connects two nodes.
+/// The example `own_transport` of `paxoskv-core` is an implementation that connects two nodes.
 pub trait Transport {
     /// Returns the addresses at which other nodes can reach this one, in this transport's format. A seat asks for them with
     /// each new link and every second, and announces those that are new.

@@ -1,4 +1,5 @@
-//! The program of `docs/start/job.md`: runs a job every second, on one of its instances.
+//! Runs a job every second, on one of its instances.
+// The program of `docs/start/job.md`.
 
 use std::env::var;
 use std::error::Error;

@@ -1,6 +1,7 @@
 //! A service with live configuration, a job that only its leader runs, and a graceful shutdown.
 //!
-//! Run three instances, with the arguments 1, 2 and 3. `docs/start/rust.md` explains the code.
+//! Run three instances, with the arguments 1, 2 and 3.
+// `docs/start/rust.md` explains the code.
 
 use std::net::SocketAddr;
 use std::time::Duration;

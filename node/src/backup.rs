@@ -1,11 +1,12 @@
 //! Reading, writing and restoring backup files.
 //!
 //! A backup consists of a title line followed by parts. Each part starts with its length and a running CRC-32 of all
-//! parts up to and including this one, both 4 bytes and big-endian. The rest of the part is a wire-format frame (see
-//! `docs/internals/formats.md`). The first frame holds the cluster's status, and each later frame holds a page of keys.
+//! parts up to and including this one, both 4 bytes and big-endian. The rest of the part is a wire-format frame.
+//! The first frame holds the cluster's status, and each later frame holds a page of keys.
 //! The last page is marked, so truncation is detected.
 //!
 //! A mutable entry has one more field than a write-once entry, so releases without swaps refuse a backup that has one.
+// See `docs/internals/formats.md`.
 
 use std::io::{self, BufRead, Read, Write};
 use std::path::Path;

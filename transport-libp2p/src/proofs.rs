@@ -11,12 +11,13 @@
 //! Each side sends two 32-byte proofs, of the secret and of the cluster name. The handshake ends when both have sent an
 //! empty item.
 //!
-//! The HMAC uses the key for `paxoskv transport-libp2p key v1` (`docs/internals/formats.md#handshake`), and covers
-//! these length-prefixed parts: `dialer` or `listener`; the dialler's peer ID and preface; the listener's peer ID and
-//! preface; and `secret`, or `cluster` and the name (empty if either side has none).
+//! The HMAC uses the key for `paxoskv transport-libp2p key v1`, and covers these length-prefixed parts: `dialer` or
+//! `listener`; the dialler's peer ID and preface; the listener's peer ID and preface; and `secret`, or `cluster` and
+//! the name (empty if either side has none).
 //!
 //! A behaviour cannot read its swarm's peer ID, so the application may have given it a wrong one. It therefore extends
 //! its preface with the byte 1 and that ID, and the other side reports a mismatch instead of a wrong secret.
+// See `docs/internals/formats.md#handshake`.
 
 use hmac::{Hmac, KeyInit, Mac};
 use libp2p::PeerId;

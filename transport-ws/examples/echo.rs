@@ -1,4 +1,4 @@
-//! Two echo servers for the browser tests in `tests/browser.rs`: one without a cluster secret and one with.
+//! Two echo servers for the browser tests: one without a cluster secret and one with.
 #![cfg_attr(not(target_family = "wasm"), allow(clippy::unwrap_used))] // Setup failures are fatal.
 
 #[cfg(target_family = "wasm")]

@@ -1,4 +1,5 @@
-//! The frames of a backup file. `js/workerd/backup.js` adds the title and the checksums.
+//! The frames of a backup file. JavaScript adds the title and the checksums.
+// The other side is `js/workerd/backup.js`.
 
 use std::time::Duration;
 

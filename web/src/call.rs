@@ -1,4 +1,5 @@
-//! Futures and streams that JavaScript can await and cancel. The other side is `js/member/calls.js`.
+//! Futures and streams that JavaScript can await and cancel.
+// The other side is `js/member/calls.js`.
 
 use std::cell::RefCell;
 use std::future::{Future, IntoFuture, poll_fn};

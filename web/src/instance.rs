@@ -1,4 +1,5 @@
-//! The instances of `paxoskv/node`. The core makes their decisions, and `js/node/host.js` does their I/O.
+//! The instances of `paxoskv/node`. The core makes their decisions, and JavaScript does their I/O.
+// The other side is `js/node/host.js`.
 
 use std::cell::RefCell;
 use std::future::poll_fn;

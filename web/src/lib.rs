@@ -6,8 +6,8 @@
 //! only on `wasm32-unknown-unknown`, so pass that `--target` to `cargo doc` and `cargo check` too.
 //!
 //! `paxoskv_web::tabs(name).start().await?` joins the cluster of this origin's tabs. The node's `cluster()` is the same
-//! [`paxoskv_core::Cluster`] as in a native program. `web/examples/rust-tabs` is a complete application. To build a
-//! node from other parts, use `BrowserTimer` and `entropy`.
+//! [`paxoskv_core::Cluster`] as in a native program. To build a node from other parts, use `BrowserTimer` and
+//! `entropy`.
 //!
 //! The feature leaves out the npm package's exports and its global allocator. The other features affect only the npm
 //! package, so disable the default ones to compile less.
@@ -15,7 +15,7 @@
 //! # Internals
 //!
 //! This crate runs the same protocol code as a native node. The browser-facing parts (the public API, links between
-//! tabs, IndexedDB and the clock) are JavaScript in `js`, where they take a sixth of the download size that they
+//! tabs, IndexedDB and the clock) are JavaScript, in which they take a sixth of the download size that they
 //! would in Rust. That code validates all arguments, so these bindings trust them.
 //!
 //! | Module | Contents |

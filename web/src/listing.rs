@@ -1,4 +1,5 @@
-//! Listings of keys and locks. The other side is `js/member/listings.js`.
+//! Listings of keys and locks.
+// The other side is `js/member/listings.js`.
 
 use futures::{StreamExt, stream};
 use paxoskv_core::Keys;

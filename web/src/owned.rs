@@ -51,8 +51,9 @@ impl Session {
         messages(self.0.messages())
     }
 
-    /// Converts the session into a [`Holding`] for a place in the lock queue of `js/tabs/queue.js`. Returns `undefined`
+    /// Converts the session into a [`Holding`] for a place in the lock queue among tabs. Returns `undefined`
     /// if the session is suspended or has ended.
+    // The other side is `js/tabs/queue.js`.
     pub fn hold(self) -> JsValue {
         Granted(recipes::Holding::by(self.0)).into_js()
     }

@@ -1,4 +1,5 @@
-//! The seating and recovery of a room. The other side is `js/webrtc/seating.js`.
+//! The seating and recovery of a room.
+// The other side is `js/webrtc/seating.js`.
 
 use paxoskv_core::codec::Writer;
 use paxoskv_core::replica::{Contents, new_store_at};

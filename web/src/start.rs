@@ -1,4 +1,5 @@
-//! Builds a node from the plan made by `js/member/plan.js`.
+//! Builds a node from the plan that JavaScript has made.
+// The other side is `js/member/plan.js`.
 
 use paxoskv_core::Error;
 use wasm_bindgen::prelude::*;

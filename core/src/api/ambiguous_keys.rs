@@ -1,8 +1,8 @@
-//! Warnings about keys that look equal in Rust, JSON and JavaScript but are encoded differently
-//! (`docs/reference/surfaces.md`).
+//! Warnings about keys that look equal in Rust, JSON and JavaScript but are encoded differently.
 //!
-//! `web/js/common/ambiguous_keys.js` has the same rules for JavaScript values. `core/tests/keys.tsv` tests both.
-//! Only Rust writes UUIDs and addresses in binary.
+//! The npm package has the same rules for JavaScript values. Only Rust writes UUIDs and addresses in binary.
+// `core/tests/keys.tsv` tests both this and `web/js/common/ambiguous_keys.js`.
+// See `docs/reference/surfaces.md`.
 
 use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;

@@ -163,7 +163,8 @@ impl<S, T, C> Builder<S, T, C> {
     /// The storage's [capacity](Storage::max_quota) caps it. [`build`](Self::build) refuses less than 4,000.
     ///
     /// Writes that would exceed the lowest setting among the seats fail with [`Error::StoreFull`]. All other calls
-    /// keep working, and a store that is already larger still opens. See `docs/reference/limits.md#quota`.
+    /// keep working, and a store that is already larger still opens.
+    // See `docs/reference/limits.md#quota`.
     pub fn quota(mut self, bytes: u64) -> Self {
         self.plan.quota = Some(bytes);
         self

@@ -1,7 +1,8 @@
-//! Erases the counters of locks that nobody holds or requests (`docs/internals/protocol.md#shared-and-counting-locks`).
+//! Erases the counters of locks that nobody holds or requests.
 //!
 //! A counter's key continues at the floor, so a counter can go only once the floor is above its last ticket. Each seat
 //! therefore looks for such counters after a compaction. The lowest seat that is up erases them.
+// See `docs/internals/protocol.md#shared-and-counting-locks`.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;

@@ -454,8 +454,8 @@ impl Cluster {
     /// What has a TTL outlasts the node, unless its guard or session was dropped before. The node waits up to two
     /// seconds for such releases.
     ///
-    /// It does not wait for a stalled disk (`docs/operations/monitoring.md`): the driver then fails with
-    /// [`Error::Storage`].
+    /// It does not wait for a stalled disk: the driver then fails with [`Error::Storage`].
+    // See `docs/operations/monitoring.md`.
     pub async fn leave(&self) {
         self.shared.releases.finish(self).await;
         self.leave_now().await;

@@ -1,4 +1,4 @@
-//! The nonces of latches, deadlines and TTL sessions (`docs/internals/protocol.md#ended-leases`).
+//! The nonces of latches, deadlines and TTL sessions.
 //!
 //! Stores record ended leases in pages of consecutive nonces, and keep each issuer's last page. So an observer takes
 //! its nonces from a seat, and shares that seat's pages with other observers.
@@ -6,6 +6,7 @@
 //! Each block of nonces costs a round trip. Blocks double in size while they are used up, and shrink when they expire.
 //! Nonces only have to be unique, so a seat counts from a random prefix at each start. An observer uses a prefix of its
 //! own if a nested claim needs a higher latch, or if a seat's nonce turns out to have ended.
+// See `docs/internals/protocol.md#ended-leases`.
 
 use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,8 +1,7 @@
 //! CBOR encoding for the wire protocol, for storage, and for keys and values.
 //!
 //! The format of messages and records is fully determined by the field order of their types: a struct is an array of
-//! its fields (`docs/internals/formats.md`). Keys and values can be any CBOR. [`Reader`] and [`Writer`] are also used
-//! to convert JSON and tickets.
+//! its fields. Keys and values can be any CBOR. [`Reader`] and [`Writer`] are also used to convert JSON and tickets.
 //!
 //! All input is untrusted. Lengths are checked against the remaining input before anything is allocated, nesting is
 //! limited to [`MAX_DEPTH`], and [`Reader::end`] rejects trailing bytes. Malformed input closes the sender's connection
@@ -32,6 +31,7 @@
 //! assert_eq!(members, ["leader", "1"]);
 //! # Ok::<(), paxoskv_core::Malformed>(())
 //! ```
+// See `docs/internals/formats.md`.
 
 mod canonical;
 mod encoding;

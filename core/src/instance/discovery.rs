@@ -4,7 +4,8 @@ use super::record::{Founder, Id};
 use crate::codec::{Quoted, Reader, Wire, encode, wire_struct};
 use crate::types::quorum;
 
-/// An instance's answer to its peers (`docs/internals/formats.md#instances`).
+/// An instance's answer to its peers.
+// See `docs/internals/formats.md#instances`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Report {
     pub(super) cluster: String,

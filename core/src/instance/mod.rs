@@ -1,4 +1,4 @@
-//! Instances that all have the same settings, and form one cluster (`docs/internals/protocol.md#instances`).
+//! Instances that all have the same settings, and form one cluster.
 //!
 //! A node cannot change its seat while it runs. So an instance has two: the application calls an observer, which keeps
 //! its sessions, and a second node holds the store and restarts as needed. [`run`] makes the decisions, and a [`Host`]
@@ -13,6 +13,7 @@
 //! | `membership` | Running the node with the store, and handing its seat over |
 //! | `running` | The state that those steps share |
 //! | `timeouts` | The time limits of repeated requests |
+// See `docs/internals/protocol.md#instances`.
 
 mod creation;
 mod discovery;

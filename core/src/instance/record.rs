@@ -1,4 +1,5 @@
-//! What an instance keeps beside its store (`docs/internals/formats.md#instances`).
+//! What an instance keeps beside its store.
+// See `docs/internals/formats.md#instances`.
 
 use crate::codec::{Reader, Wire, decode, encode, wire_struct};
 use crate::replica::created_for;

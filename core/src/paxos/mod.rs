@@ -12,8 +12,8 @@
 //!
 //! There are two differences from the paper. A key's **home** seat owns round 0 and starts it at phase 2, which amounts
 //! to running phase 1 in advance for all registers, as §3 does for a leader. And an acceptor keeps only a key's newest
-//! **generation** (`docs/internals/protocol.md#generations`), and of a mutable entry only the newest learned
-//! **revision** and the register of the next one (`docs/internals/protocol.md#swaps`).
+//! **generation**, and of a mutable entry only the newest learned **revision** and the register of the next one.
+// See `docs/internals/protocol.md#generations` and `docs/internals/protocol.md#swaps`.
 
 mod acceptor;
 mod learner;

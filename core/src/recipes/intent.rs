@@ -1,11 +1,11 @@
-//! Intents: keys that show which claims a TTL session has requested
-//! (`docs/internals/protocol.md#claims-in-ttl-sessions`).
+//! Intents: keys that show which claims a TTL session has requested.
 //!
 //! A request's put can be chosen long after its node has failed, while another node keeps the session alive. The intent
 //! names the request's latch beforehand, so that any node can withdraw the request.
 //!
 //! An intent is attached to the session and to that latch. A release without a token that finds no hold ends the
 //! latches of the claim's intents. A vote that a failed node has left behind can then never be in force.
+// See `docs/internals/protocol.md#claims-in-ttl-sessions`.
 
 use sha2::{Digest, Sha256};
 

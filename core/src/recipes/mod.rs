@@ -16,7 +16,7 @@
 //! A holder that is paused cannot notice that it has lost its lock, and may write after its successor has started.
 //! Every acquisition therefore has a **fencing token**, which is higher than that of the previous holder. Send the
 //! token with each request to the protected resource, and have the resource reject any token lower than the highest
-//! that it has seen. `docs/recipes/coordination.md` has examples.
+//! that it has seen.
 //!
 //! # Waiting
 //!

@@ -1,4 +1,4 @@
-//! What a thief ends (`docs/internals/protocol.md#derived-operations`).
+//! What a thief ends.
 //!
 //! It ends the sessions of the holders that it finds before it queues. Anyone else in its way loses only that request,
 //! because the session may hold claims that nobody is stealing.
@@ -7,6 +7,7 @@
 //! granted in the meantime.
 //!
 //! A thief never ends its own session. Another request of that session loses only its claim.
+// See `docs/internals/protocol.md#derived-operations`.
 
 use std::pin::pin;
 use std::time::Duration;

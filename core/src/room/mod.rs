@@ -1,6 +1,6 @@
-//! Which devices of a room hold its seats (`docs/internals/protocol.md#seats-in-a-room`). This is not a stable API.
+//! Which devices of a room hold its seats. This is not a stable API.
 //!
-//! A device has one store, on which its *host* runs at most one node. The host is `web/js/webrtc/seating.js`, or the
+//! A device has one store, on which its *host* runs at most one node. The host is `paxoskv/webrtc`, or the
 //! simulation. It calls [`Seating::step`] in a loop, and performs each [`Action`] before the next step.
 //!
 //! | Module | Contents |
@@ -10,6 +10,7 @@
 //! | `absence` | For how long a seat's device has been away |
 //! | `company` | Which other stores may still return |
 //! | `seats` | Questions about a status |
+// See `docs/internals/protocol.md#seats-in-a-room`.
 
 mod absence;
 mod company;

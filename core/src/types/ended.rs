@@ -1,8 +1,9 @@
-//! Bitmaps of ended leases (`docs/internals/protocol.md#ended-leases`).
+//! Bitmaps of ended leases.
 //!
 //! Each node numbers the leases that it creates. A *page* holds one bit for each of 1,024 consecutive leases of one
 //! kind: the sessions of one incarnation, latches, or deadlines.
 //! On the levels above, one bit stands for a whole page of the level below.
+// See `docs/internals/protocol.md#ended-leases`.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;

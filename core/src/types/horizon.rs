@@ -1,4 +1,5 @@
-//! What a store keeps of the receipts that it has dropped (`docs/internals/protocol.md#retention`).
+//! What a store keeps of the receipts that it has dropped.
+// See `docs/internals/protocol.md#retention`.
 
 use super::ended::ENDED;
 use super::{Bucket, Generation, Key, KeyId, KeyVersion, Value};

@@ -21,8 +21,9 @@ type KeyBytes = std::sync::Arc<[u8]>;
 /// A key: any CBOR data item, held in core deterministic encoding (RFC 8949 §4.2.1).
 ///
 /// Two keys are equal if their encodings are equal. The field order of `{"a":1,"b":2}` does not matter, and `1` is the
-/// same key in Rust and in JavaScript, but the float `1.0` differs from the integer `1`. `docs/reference/surfaces.md`
-/// lists the keys that differ between languages. Using such a key logs a warning.
+/// same key in Rust and in JavaScript, but the float `1.0` differs from the integer `1`. Other values that look
+/// equal also differ between languages: `-0.0`, integers of magnitude 2^53 or more, JavaScript's `Set`, `Map` and
+/// `undefined`, and a `Uuid` or an IP address, which Rust writes in binary. Such a key logs a warning; use a string.
 ///
 /// ```
 /// use paxoskv_core::Key;

@@ -11,10 +11,10 @@ use crate::sorted::{Gather, Set};
 ///
 /// A lease ends when a value is chosen in its end register, and all entries attached to it end with it. A session ends
 /// when its node closes it or a quorum of seats loses contact with the node. A deadline ends when the clocks of a
-/// quorum have passed it. A latch can be ended by anyone who knows it, which is how [`Cluster::erase`] works. See
-/// `docs/internals/protocol.md#leases`.
+/// quorum have passed it. A latch can be ended by anyone who knows it, which is how [`Cluster::erase`] works.
 ///
 /// [`Cluster::erase`]: crate::Cluster::erase
+// See `docs/internals/protocol.md#leases`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lease {
     /// A session of one incarnation of a node.

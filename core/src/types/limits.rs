@@ -39,7 +39,7 @@ pub struct Limits {
     pub configured_quota: Option<u64>,
     /// Its capacity, if that is what determines its quota.
     pub capacity: Option<Capacity>,
-    /// The settings that seats compare, in the order of `replica/dispatch/findings/settings.rs`.
+    /// The settings that seats compare, in the order of `replica::dispatch::findings::settings`.
     pub settings: Vec<u64>,
     /// The problems that its host reports, such as a bad certificate.
     pub problems: Vec<String>,

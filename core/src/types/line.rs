@@ -1,7 +1,8 @@
-//! The keys of a shared or counting lock (`docs/internals/protocol.md#shared-and-counting-locks`).
+//! The keys of a shared or counting lock.
 //!
 //! Its *counter* is a mutable entry in the lock's own key. Each request has a mutable entry in the *line*: the keys
 //! `[name, [class, node, slot]]`.
+// See `docs/internals/protocol.md#shared-and-counting-locks`.
 
 use super::{Entry, Generation, Key, KeyId};
 use crate::codec::{Head, Reader, Writer};

@@ -1,7 +1,8 @@
-//! The latches of numbered requests (`docs/internals/protocol.md#numbered-requests`).
+//! The latches of numbered requests.
 //!
 //! A latch's nonce has 13 bytes of its session's nonce and 3 of the number. So any node can derive it, and a store can
 //! tell from a page of such latches to which session it belongs.
+// See `docs/internals/protocol.md#numbered-requests`.
 
 use super::ended::PERISHABLE;
 use super::{Error, Lease, SessionId, Span};

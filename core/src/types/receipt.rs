@@ -1,4 +1,5 @@
-//! The IDs of swaps, and their receipts (`docs/internals/protocol.md#receipts`).
+//! The IDs of swaps, and their receipts.
+// See `docs/internals/protocol.md#receipts`.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,4 +1,5 @@
-//! What a compaction lets stores drop besides vacant keys (`docs/internals/protocol.md#retiring-pages-and-rosters`).
+//! What a compaction lets stores drop besides vacant keys.
+// See `docs/internals/protocol.md#retiring-pages-and-rosters`.
 
 use super::{Epoch, KeyId};
 use crate::codec::wire_struct;

@@ -1,4 +1,5 @@
-//! Revisions of mutable entries (`docs/internals/protocol.md#swaps`).
+//! Revisions of mutable entries.
+// See `docs/internals/protocol.md#swaps`.
 
 use std::fmt;
 use std::str::FromStr;

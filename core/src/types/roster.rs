@@ -23,7 +23,8 @@ wire_struct!(Seated { seat, store });
 
 /// The decision that creates a cluster: its name, its size and its initial stores.
 ///
-/// It is the value of the register `$founding` (`docs/internals/protocol.md#bootstrap`).
+/// It is the value of the register `$founding`.
+// See `docs/internals/protocol.md#bootstrap`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bootstrap {
     /// The cluster's name.
@@ -75,7 +76,8 @@ impl Wire for Founding {
 
 /// A reconfiguration: the assignment of stores to seats in the next epoch.
 ///
-/// The register (`$roster`, e) holds the roster of epoch e + 1 (`docs/internals/protocol.md#reconfiguration`).
+/// The register (`$roster`, e) holds the roster of epoch e + 1.
+// See `docs/internals/protocol.md#reconfiguration`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NextRoster {
     /// The number of seats.

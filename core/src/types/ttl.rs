@@ -1,4 +1,5 @@
-//! The state of a TTL session, which is a mutable key (`docs/internals/protocol.md#ttl-sessions`).
+//! The state of a TTL session, which is a mutable key.
+// See `docs/internals/protocol.md#ttl-sessions`.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Releases, and the record that ends an upgrade (`docs/internals/protocol.md#ending-an-upgrade`).
+//! Releases, and the record that ends an upgrade.
+// See `docs/internals/protocol.md#ending-an-upgrade`.
 
 use std::fmt;
 

@@ -1,7 +1,8 @@
-//! What a query asks an acceptor about, and what the reply flags (`docs/internals/formats.md`).
+//! What a query asks an acceptor about, and what the reply flags.
 //!
 //! Messages have only a list of leases for both. So receipts and horizons are written as sessions with a boot number
 //! that no node reaches, and only this module knows that.
+// See `docs/internals/formats.md`.
 
 use crate::sorted::{Gather, Set};
 use crate::types::{Generation, Horizon, KeyVersion, Lease, NodeId, SwapId};

@@ -86,7 +86,8 @@ pub struct DigestPage {
 
 wire_struct!(DigestPage { pass, after, upto, more, items });
 
-/// One page of the bitmap of ended leases (`docs/internals/protocol.md#ended-leases`).
+/// One page of the bitmap of ended leases.
+// See `docs/internals/protocol.md#ended-leases`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EndedLeases {
     /// The key of the page.

@@ -1,6 +1,7 @@
-//! The messages that nodes send to one another (`docs/internals/formats.md`).
+//! The messages that nodes send to one another.
 //!
 //! A frame is one CBOR array of messages; a message is an array of its number and its fields.
+// See `docs/internals/formats.md`.
 
 mod announcement;
 mod beat;

@@ -1,6 +1,7 @@
-//! Reports and the leave notice, which travel as Peeks at reserved keys (`docs/internals/formats.md`).
+//! Reports and the leave notice, which travel as Peeks at reserved keys.
 //!
 //! Nothing is ever decided there, so a seat whose release lacks a report answers that its key is absent.
+// See `docs/internals/formats.md`.
 
 use crate::codec::{decode, encode};
 use crate::types::KeyId;

@@ -1,4 +1,5 @@
-//! What differs between the supported protocol versions (`docs/operations/upgrades.md`).
+//! What differs between the supported protocol versions.
+// See `docs/operations/upgrades.md`.
 
 use super::{OLDEST_PROTOCOL, PROTOCOL};
 

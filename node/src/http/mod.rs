@@ -15,7 +15,7 @@
 //! | `GET /` | Web page |
 //! | `GET /openapi.json` | OpenAPI description |
 //!
-//! `docs/reference/http.md` describes the parameters, responses and errors.
+//! The OpenAPI description has the parameters, responses and errors.
 
 mod access;
 mod body;

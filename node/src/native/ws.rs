@@ -41,7 +41,7 @@ impl NativeBuilder {
     /// Makes the node one of several instances that all have the same settings, and share out the seats themselves.
     ///
     /// Give the instances' addresses as `host:port`, or one DNS name that resolves to all of them. A single IP address
-    /// or `localhost` gives a cluster of one. See `docs/operations/deploy.md`.
+    /// or `localhost` gives a cluster of one.
     ///
     /// ```no_run
     /// # async fn example(secret: paxoskv::Secret) -> Result<(), Box<dyn std::error::Error>> {
@@ -82,7 +82,7 @@ impl NativeBuilder {
     /// Requires TLS on the listen address, with a certificate chain and a private key from PEM files.
     ///
     /// The files are reloaded when they change. The node also offers HTTP/2, advertises `wss://`, and uses TLS to
-    /// [`join`](Self::join) addresses without a scheme. See `docs/operations/network.md`.
+    /// [`join`](Self::join) addresses without a scheme.
     pub fn tls(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
         self.certificate = Some((certificate.into(), key.into()));
         self
@@ -110,9 +110,10 @@ impl NativeBuilder {
         self
     }
 
-    /// Serves the HTTP API on the node's listen address (see `docs/reference/http.md`).
+    /// Serves the HTTP API on the node's listen address. `GET /openapi.json` describes it.
     ///
     /// If the cluster has a secret, requests need a [pass](crate::pass) (access token).
+    // See `docs/reference/http.md`.
     #[cfg(feature = "_http")]
     pub fn http(mut self) -> Self {
         self.http = true;

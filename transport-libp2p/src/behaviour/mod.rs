@@ -157,7 +157,7 @@ pub enum Event {
 /// Links a PaxosKV node to the members among a swarm's peers.
 ///
 /// Put it into the application's `#[derive(NetworkBehaviour)]`, and keep polling the swarm. Never await a call in the
-/// swarm's loop, because the reply may need the swarm. `docs/start/libp2p.md` has a whole program.
+/// swarm's loop, because the reply may need the swarm. The example `scheduler` of `paxoskv` is a whole program.
 ///
 /// * It opens a stream on each connection that the swarm has dialled, and both sides prove the secret. A peer that lacks
 ///   the protocol is not asked again, unless identify reports that it has it.

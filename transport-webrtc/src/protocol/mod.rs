@@ -1,4 +1,4 @@
-//! The protocol between two nodes, without I/O. See also `docs/internals/protocol.md#webrtc-transport`.
+//! The protocol between two nodes, without I/O.
 //!
 //! # Connecting
 //!
@@ -41,6 +41,7 @@
 //!
 //! Links are not attested, because an open channel does not show that the peer is alive. New nodes and new data
 //! channels need the signalling: peers do not introduce each other.
+// See `docs/internals/protocol.md#webrtc-transport`.
 
 pub(crate) mod meeting;
 pub(crate) mod meetings;

@@ -1,6 +1,7 @@
-//! What `js/member` needs of the WebAssembly to run a tab's nodes.
+//! What the JavaScript needs of the WebAssembly to run a tab's nodes.
 //!
 //! These classes share a namespace with the application's exports, so their names have a prefix.
+// The other side is `js/member`.
 
 use std::cell::{Cell, OnceCell};
 use std::future::poll_fn;

@@ -1,4 +1,5 @@
-//! The interface of `js/rust/rust.js`.
+//! The interface of the JavaScript host for Rust applications.
+// The other side is `js/rust/rust.js`.
 
 use js_sys::{Object, Promise, Reflect};
 use paxoskv_core::Error;

@@ -1,7 +1,8 @@
-//! Ships the modules that `js/rust/rust.js` needs.
+//! Ships the modules that the JavaScript host needs.
 //!
 //! wasm-bindgen copies a module into the application's `pkg/snippets` only if Rust imports from it, and does not follow
-//! its imports. `tests/snippets.rs` checks this list.
+//! its imports.
+// `tests/snippets.rs` checks this list against the imports of `js/rust/rust.js`.
 
 use wasm_bindgen::prelude::*;
 

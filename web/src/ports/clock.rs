@@ -1,4 +1,5 @@
-//! The timer, backed by `js/common/clock.js`.
+//! The timer, backed by a JavaScript clock.
+// The other side is `js/common/clock.js`.
 
 use std::future::{Future, poll_fn};
 use std::task::Poll;

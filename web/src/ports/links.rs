@@ -60,7 +60,8 @@ impl LinkEvent {
     }
 }
 
-/// The [`Transport`] over `js/member/link_port.js`.
+/// The [`Transport`] over the links that JavaScript provides.
+// The other side is `js/member/link_port.js`.
 pub(crate) struct Tabs {
     links: Links,
     wake: Wake,

@@ -1,10 +1,11 @@
 //! The core's timer, transport and storage traits, implemented on JavaScript objects.
 //!
-//! | Module | Trait | JavaScript |
-//! |---|---|---|
-//! | `clock` | timer | `js/common/clock.js` |
-//! | `links` | transport | `js/member/link_port.js` |
-//! | `log` | storage | `js/member/store_port.js` |
+//! | Module | Trait |
+//! |---|---|
+//! | `clock` | timer |
+//! | `links` | transport |
+//! | `log` | storage |
+// The other sides are `js/common/clock.js`, `js/member/link_port.js` and `js/member/store_port.js`.
 
 mod clock;
 mod links;

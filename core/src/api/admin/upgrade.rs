@@ -1,4 +1,5 @@
-//! The releases of the seats, and the end of an upgrade (`docs/internals/protocol.md#ending-an-upgrade`).
+//! The releases of the seats, and the end of an upgrade.
+// See `docs/internals/protocol.md#ending-an-upgrade`.
 
 use std::future::IntoFuture;
 use std::time::Duration;

@@ -1,5 +1,4 @@
-//! Combines a node's concurrent sets and updates of one entry into one swap
-//! (`docs/internals/protocol.md#combined-swaps`).
+//! Combines a node's concurrent sets and updates of one entry into one swap.
 //!
 //! A task in the driver does the swaps, so no call depends on another being polled. A call that the task drops has had
 //! no effect, and continues alone.
@@ -11,6 +10,7 @@
 //!   that fails on one runs again after a read.
 //!
 //! JavaScript runs a client's updates of a key one after another instead.
+// See `docs/internals/protocol.md#combined-swaps`.
 
 use std::future::poll_fn;
 use std::pin::pin;

@@ -1,9 +1,9 @@
-//! What a TTL session holds, and the release of the claim that opened it
-//! (`docs/internals/protocol.md#claims-in-ttl-sessions`).
+//! What a TTL session holds, and the release of the claim that opened it.
 //!
 //! That release scans for further claims and intents. If there are any, it ends only its latch. Otherwise it swaps the
 //! session's state, which it read beforehand, for a closed one. A further claim renews the session after its intent, so
 //! either the scan finds it or the swap loses.
+// See `docs/internals/protocol.md#claims-in-ttl-sessions`.
 
 use std::ops::Range;
 

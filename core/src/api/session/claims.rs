@@ -1,4 +1,5 @@
-//! How a session holds locks, leaderships and names (`docs/internals/protocol.md#claims`).
+//! How a session holds locks, leaderships and names.
+// See `docs/internals/protocol.md#claims`.
 
 use std::pin::pin;
 use std::sync::Arc;

@@ -1,7 +1,8 @@
-//! Lets a remote client's requests share a renewal (`docs/internals/protocol.md#claims-in-ttl-sessions`).
+//! Lets a remote client's requests share a renewal.
 //!
 //! An HTTP request counts as a renewal. One that queues needs none of its own if its node sent a successful one within
 //! half of the margin that seats add to the TTL.
+// See `docs/internals/protocol.md#claims-in-ttl-sessions`.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

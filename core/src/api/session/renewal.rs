@@ -1,4 +1,5 @@
-//! Opening and renewing TTL sessions (`docs/internals/protocol.md#ttl-sessions`).
+//! Opening and renewing TTL sessions.
+// See `docs/internals/protocol.md#ttl-sessions`.
 
 use std::future::{pending, poll_fn};
 use std::sync::{Mutex, PoisonError};

@@ -1,4 +1,5 @@
-//! Watching many keys (`docs/internals/protocol.md#prefix-watches`).
+//! Watching many keys.
+// See `docs/internals/protocol.md#prefix-watches`.
 
 use std::mem::take;
 use std::pin::Pin;

@@ -1,7 +1,8 @@
-//! Detects a request name that holds another claim (`docs/internals/protocol.md#numbered-requests`).
+//! Detects a request name that holds another claim.
 //!
 //! A name stands for a latch, whatever the claim. So a release that names the wrong claim would end the right one, and
 //! so would the end of a second request with that name. One seat knows the keys of a latch without a round trip.
+// See `docs/internals/protocol.md#numbered-requests`.
 
 use super::Kind;
 use crate::api::Consistency;

@@ -1,4 +1,4 @@
-//! Shared and counting locks, as a line of tickets (`docs/internals/protocol.md#shared-and-counting-locks`).
+//! Shared and counting locks, as a line of tickets.
 //!
 //! A lock's key holds either an exclusive holder or a *counter*. Every request that finds the counter:
 //!
@@ -15,6 +15,7 @@
 //! | `own` | A request's own entry |
 //! | `ahead` | Following the requests ahead |
 //! | `theft` | Evicting them |
+// See `docs/internals/protocol.md#shared-and-counting-locks`.
 
 mod ahead;
 pub(super) mod entry;

@@ -1,7 +1,8 @@
-//! The time from which a duration counts (`docs/internals/protocol.md#deadlines`).
+//! The time from which a duration counts.
 //!
 //! A deadline expires once a quorum's clocks have passed it. So a duration counts from the latest clock of some quorum:
 //! every quorum that can expire it then includes a clock that has run for the whole duration.
+// See `docs/internals/protocol.md#deadlines`.
 
 use std::time::Duration;
 

@@ -1,9 +1,10 @@
-//! Quorum scans of the keys that are attached to a session (`docs/internals/protocol.md#claims-in-ttl-sessions`).
+//! Quorum scans of the keys that are attached to a session.
 //!
 //! A quorum has voted for every entry in force, so the keys that any quorum reports include all of those. They can also
 //! include entries that were never chosen or have ended, so the client reads each key.
 //!
 //! The quorum must be of one epoch. Its seats list the keys whose accepted or learned entries name the session.
+// See `docs/internals/protocol.md#claims-in-ttl-sessions`.
 
 use std::time::Duration;
 

@@ -1,9 +1,10 @@
-//! Requests that walk through many keys: prefix watches and listings (`docs/internals/protocol.md#prefix-watches`).
+//! Requests that walk through many keys: prefix watches and listings.
 //!
 //! Any number of keys can lie between two that a request wants, so a walk can take many cycles.
 //!
 //! An observer sends a cursor to the seat that issued it. After 5 s without changes, that seat syncs and sends an empty
 //! page, so the observer lists again elsewhere only if the seat is cut off or slow.
+// See `docs/internals/protocol.md#prefix-watches`.
 
 use std::mem::take;
 use std::ops::RangeInclusive;

@@ -1,4 +1,4 @@
-//! Watches of keys and prefixes (`docs/internals/protocol.md#watches`).
+//! Watches of keys and prefixes.
 //!
 //! A watcher sends the version that it knows, and gets a reply once this seat has learned a later one. It then repeats
 //! the request with that version. A slow watcher therefore skips states, nothing queues up for it, and it can continue
@@ -10,6 +10,7 @@
 //!
 //! In one cycle, a seat sends watchers of keys about 1 MiB. Prefix watches and listings get as much, or visit about
 //! 8,000 keys. The rest follows in later cycles, so votes never wait long.
+// See `docs/internals/protocol.md#watches`.
 
 use super::walks::{CYCLE_BUDGET, VISIT, Walks};
 use crate::replica::durability::CatchUp;

@@ -1,10 +1,11 @@
-//! Congestion control for forwarded calls (`docs/internals/protocol.md#timeouts`).
+//! Congestion control for forwarded calls.
 //!
 //! A burst can keep a starved seat busy until its links time out. Sent again as a burst, it would do so to the next.
 //!
 //! An observer resends at most 64 requests at once that are over 2 s old, and further ones queue behind them. This
 //! window grows with each answer, and resets when one of its requests has to move again. Watches, waiting puts,
 //! renewals and lease ends bypass it.
+// See `docs/internals/protocol.md#timeouts`.
 
 use std::time::Duration;
 

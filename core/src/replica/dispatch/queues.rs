@@ -1,7 +1,8 @@
-//! Announcements of places in queues (`docs/internals/protocol.md#the-queue`).
+//! Announcements of places in queues.
 //!
 //! Two seats without a link would overtake each other's waiters for a lock. So a seat that is linked to both relays
 //! their places, and the decisions that those wait for.
+// See `docs/internals/protocol.md#the-queue`.
 
 use crate::replica::Replica;
 use crate::replica::runtime::Slot;

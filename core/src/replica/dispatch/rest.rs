@@ -1,8 +1,9 @@
-//! Slows the periodic timers of an idle node among tabs (`docs/internals/protocol.md#links`).
+//! Slows the periodic timers of an idle node among tabs.
 //!
 //! Its transport reports a dead peer, so its pings only have to find one that hangs, for which they have seven peer
 //! timeouts. Anything else that happens ends the rest, and runs the periodic timers at once. Safety does not depend on
 //! this, and peers need not know of it: each node's own pings keep its links alive.
+// See `docs/internals/protocol.md#links`.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Comparing decided entries with those of the other seats (`docs/internals/protocol.md#durability`).
+//! Comparing decided entries with those of the other seats.
 //!
 //! Stores differ only if a disk has lost a durable write. A seat compares only the changes that it has already pulled,
 //! so lag is never a difference. No vote depends on the result.
@@ -19,6 +19,7 @@
 //!
 //! A seat requests digests one page of changes at a time. That covers up to about 8,000 small entries or 1 MiB a
 //! second. Above about 500 changes a second, requests take priority and it slows to about 250 entries.
+// See `docs/internals/protocol.md#durability`.
 
 use std::cmp::Ordering;
 use std::time::Duration;

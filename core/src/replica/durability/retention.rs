@@ -1,7 +1,8 @@
-//! When rows expire (`docs/internals/protocol.md#retention`).
+//! When rows expire.
 //!
 //! Once per retention time, a pass visits the rows that have not changed since the previous pass began. Safety depends
 //! on nothing here: a row that expires early only makes a retry's outcome unknown.
+// See `docs/internals/protocol.md#retention`.
 
 use std::time::Duration;
 

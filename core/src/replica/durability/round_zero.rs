@@ -1,10 +1,11 @@
-//! When this seat may use round 0 for the keys whose home it is (`docs/internals/protocol.md#the-fast-path`).
+//! When this seat may use round 0 for the keys whose home it is.
 //!
 //! In its store's first opening it may do so at once. In a later one it waits until a quorum, itself included, has
 //! fenced off its earlier openings, and until it has caught up with each seat of that quorum.
 //!
 //! A store that knows neither its cluster nor a size counts as a quorum of one. That is safe, because none of its
 //! earlier openings has used round 0.
+// See `docs/internals/protocol.md#the-fast-path`.
 
 use std::hash::{Hash, Hasher};
 

@@ -1,8 +1,9 @@
-//! Noticing a disk that has stopped completing writes (`docs/internals/protocol.md#durability`).
+//! Noticing a disk that has stopped completing writes.
 //!
 //! A seat whose batch is overdue reports with Voting that it cannot vote. Safety does not rely on that. Replies to
 //! peers wait in bounded queues, and replies to itself are dropped once their query is over. Only a batch frees the
 //! rows of erased keys, so beyond a limit the seat closes its links, as in a partition.
+// See `docs/internals/protocol.md#durability`.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Learning everything that was chosen before some moment (`docs/internals/protocol.md#listings`).
+//! Learning everything that was chosen before some moment.
 //!
 //! A quorum has voted for each such entry. So it is enough to catch up with a quorum of seats, each of which has first
 //! learned the outcome of the votes that it held.
@@ -8,6 +8,7 @@
 //! 3. The seat catches up with a quorum of them, of its own epoch.
 //!
 //! Usually the [fast path](super::reports) finishes first.
+// See `docs/internals/protocol.md#listings`.
 
 use super::catch_up::{CatchUp, Progress};
 use super::reports::Reports;

@@ -1,8 +1,9 @@
-//! When each TTL session may expire, in a form that outlasts the process (`docs/internals/protocol.md#ttl-sessions`).
+//! When each TTL session may expire, in a form that outlasts the process.
 //!
 //! Timers run on the store's *TTL clock*. That never runs faster than the steady clock, and a restart continues from an
 //! earlier reading. So any mix of old and new records can only make an expiry later, and all of them are written
 //! lazily. A timer is valid for one revision of its session's state.
+// See `docs/internals/protocol.md#ttl-sessions`.
 
 use std::ops::Bound;
 use std::time::Duration;

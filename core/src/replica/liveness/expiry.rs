@@ -1,7 +1,8 @@
-//! Expiry of TTL sessions (`docs/internals/protocol.md#ttl-sessions`).
+//! Expiry of TTL sessions.
 //!
 //! Each seat measures how long a session's state has had the same revision. It learned that revision after the client
 //! sent the renewal, so it cannot be early. Neither can another seat that adopts its timer.
+// See `docs/internals/protocol.md#ttl-sessions`.
 
 use std::time::Duration;
 

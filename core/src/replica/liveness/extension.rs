@@ -1,4 +1,4 @@
-//! Longer session times for a node whose quorum is slow (`docs/internals/protocol.md#extended-heartbeats`).
+//! Longer session times for a node whose quorum is slow.
 //!
 //! A heartbeat can ask to count as if it had been sent and received later. A seat keeps that time only in memory, so it
 //! first has a key decided, from which restarted and new seats know how long to wait.
@@ -17,6 +17,7 @@
 //!
 //! Episode 0 never ends. Its entries are permanent, have keys of their own, and allow a grant in any episode. Stores
 //! also hold such entries from releases without episodes.
+// See `docs/internals/protocol.md#extended-heartbeats`.
 
 use std::time::Duration;
 

@@ -1,10 +1,11 @@
-//! At-most-once messages to sessions (`docs/internals/protocol.md#messages-between-members`).
+//! At-most-once messages to sessions.
 //!
 //! A message travels to the session's node over a direct link, or else through a seat that has one. A seat that cannot
 //! forward it replies `Unreachable`, and the sender tries another. A message that may have arrived is never resent.
 //!
 //! The message then waits in the session's mailbox until it is received. A request that is still in the mailbox when
 //! the session ends has certainly not been processed.
+// See `docs/internals/protocol.md#messages-between-members`.
 
 use std::collections::VecDeque;
 use std::time::Duration;

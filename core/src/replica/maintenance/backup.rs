@@ -1,7 +1,8 @@
-//! Backups: a consistent view of all keys (`docs/internals/protocol.md#backups`).
+//! Backups: a consistent view of all keys.
 //!
 //! The seat that is asked for a backup [pauses](super::pause) a quorum. Once that holds and this seat has caught up
 //! with it, this store knows everything that was chosen. It notes a *cut*, which copies nothing, and ends the pause.
+// See `docs/internals/protocol.md#backups`.
 
 use std::time::Duration;
 

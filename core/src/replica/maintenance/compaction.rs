@@ -1,5 +1,4 @@
-//! Compaction: the cluster agrees on a floor below which no key is vacant, so that vacant keys can be deleted
-//! (`docs/internals/protocol.md#compaction`).
+//! Compaction: the cluster agrees on a floor below which no key is vacant, so that vacant keys can be deleted.
 //!
 //! The lowest linked seat near a quorum starts one when many keys are vacant. A quorum [pauses](super::pause), as for a
 //! backup. Each of its seats then learns what the others have learned, and is *frozen*: for the rest of the epoch it
@@ -7,6 +6,7 @@
 //!
 //! Higher seats step in if nothing happens. A seat whose quorum is distant starts later, and a much more distant seat
 //! does not count as lower. A drain finishes such a seat's proposals instead of waiting for it.
+// See `docs/internals/protocol.md#compaction`.
 
 use std::time::Duration;
 

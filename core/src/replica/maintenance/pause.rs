@@ -1,4 +1,4 @@
-//! A seat's part in a pause, during which no key changes (`docs/internals/protocol.md#backups`).
+//! A seat's part in a pause, during which no key changes.
 //!
 //! The coordinator of a backup or a compaction sends each [`Step`], and continues once enough seats have acknowledged
 //! it. Reads and the renewals of TTL sessions go on.
@@ -7,6 +7,7 @@
 //! pause. It gives each step a second or ten paces, and allows more for catching up after each failure. It
 //! extends the pause meanwhile. A seat resumes when it loses the coordinator's link, or after a silence of that length,
 //! and in the second case refuses new pauses for as long again.
+// See `docs/internals/protocol.md#backups`.
 
 use std::time::Duration;
 

@@ -1,7 +1,8 @@
-//! Stops processes that run on copies of one store (`docs/internals/protocol.md#copied-stores`).
+//! Stops processes that run on copies of one store.
 //!
 //! Any notice can be lost. So the other seats remember a conflict and repeat it, and a process whose rival has to stop
 //! too stays until a peer confirms it. A conflict names runs, so it does not affect a later start.
+// See `docs/internals/protocol.md#copied-stores`.
 
 use tracing::warn;
 

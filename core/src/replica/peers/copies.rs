@@ -1,8 +1,9 @@
-//! Detection of two processes that run on copies of one store (`docs/internals/protocol.md#copied-stores`).
+//! Detection of two processes that run on copies of one store.
 //!
 //! Copies can send identical `Hello`s, so each process also has a random nonce. Seats report theirs, and those of the
 //! seats that they are linked to. A report lasts only as long as its link. `successors` tells a copy with a higher
 //! opening from a restart, and `conflicts` stops the processes.
+// See `docs/internals/protocol.md#copied-stores`.
 
 use std::cmp::Ordering;
 

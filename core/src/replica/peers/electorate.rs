@@ -121,8 +121,8 @@ impl Electorate {
         Terms { epoch: self.epoch, quorum: self.quorum as u64, suspend_after }
     }
 
-    /// Whether this seat acknowledges heartbeats. A sealed one can too
-    /// (`docs/internals/protocol.md#heartbeats-between-epochs`).
+    /// Whether this seat acknowledges heartbeats. A sealed one can too.
+    // See `docs/internals/protocol.md#heartbeats-between-epochs`.
     pub(crate) fn hears_sessions(&self, cx: &Context) -> bool {
         self.session_quorum.is_some() || self.overlap(cx).is_some()
     }

@@ -26,7 +26,7 @@ impl Peers {
     /// one.
     ///
     /// A spare counts once it has caught up from this node, because it cannot vote earlier. Spares have to count,
-    /// although `check_size` in `api/roster.rs` lets several seats grow only if the old ones alone are a quorum of the
+    /// although the API's `check_size` lets several seats grow only if the old ones alone are a quorum of the
     /// new size. Suppose that three seats grow to five, and a disk is lost after one seat has accepted the roster. Only
     /// the new seats can then finish the change. Without them, no further roster or backup would be possible.
     pub(crate) fn is_roster_viable(&self, cx: &Context, membership: &Membership, next: &Value) -> bool {

@@ -1,7 +1,8 @@
-//! Tells a restart from a snapshot of a running store (`docs/internals/protocol.md#copied-stores`).
+//! Tells a restart from a snapshot of a running store.
 //!
 //! Both have a higher opening. Accepting one ends the sessions of its predecessor and fences it off, which cannot be
 //! undone. So a successor waits while its predecessor is linked. If that can still write, they have separate stores.
+// See `docs/internals/protocol.md#copied-stores`.
 
 use super::silence::shortest_timeout;
 use super::{Membership, Peers};

@@ -1,8 +1,8 @@
-//! Admission of clients' writes under a quota (`docs/internals/protocol.md#quotas`).
+//! Admission of clients' writes under a quota.
 //!
 //! A write is checked once, before its entry first leaves this seat. Acceptors and learners never check anything.
 //!
-//! 1. Seats regularly announce all quotas that they know, and derive the cluster's (`dispatch/quotas.rs`). A seat that
+//! 1. Seats regularly announce all quotas that they know, and derive the cluster's (`dispatch::quotas`). A seat that
 //!    is far behind counts a peer's size instead of its own.
 //! 2. A seat's proposals in flight take at most its share of the free space, or of an eighth of the quota, plus one
 //!    entry. Further writes wait in order. Seats that admit writes at the same time thus overshoot by about one entry
@@ -12,6 +12,7 @@
 //! 4. `StoreFull` promises that the write has no effect. So the result is a timeout if another seat may have a copy,
 //!    and a repeated frame of a refused request gets Moved. A full seat also refuses a cancelled put that it has not
 //!    proposed, and an observer waits `retry_after` twice for that answer.
+// See `docs/internals/protocol.md#quotas`.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,5 @@
-//! Which seat proposes an entry, and who is sent votes and decisions early (`docs/internals/protocol.md#distance`).
+//! Which seat proposes an entry, and who is sent votes and decisions early.
+// See `docs/internals/protocol.md#distance`.
 
 use crate::replica::runtime::Context;
 use crate::transport::LinkId;

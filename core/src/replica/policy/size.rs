@@ -1,4 +1,5 @@
-//! The store's size, as quotas count it (`docs/reference/limits.md#quota`).
+//! The store's size, as quotas count it.
+// See `docs/reference/limits.md#quota`.
 
 use crate::types::{Entry, Error, KeyId, MIN_QUOTA, Usage};
 

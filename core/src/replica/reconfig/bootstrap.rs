@@ -1,4 +1,4 @@
-//! Bootstrapping a cluster and filling its empty seats (`docs/internals/protocol.md#bootstrap`).
+//! Bootstrapping a cluster and filling its empty seats.
 //!
 //! The connected stores first decide one register, `$founding`, with both phases of Paxos. Its value assigns stores to
 //! at least a quorum of the seats. A store votes on nothing else until it has learned that value, and only ever votes
@@ -26,6 +26,7 @@
 //!
 //! A node that meets an existing cluster does not bootstrap another of that name. It still promises, and accepts the
 //! value with that cluster's ID, because the only seat that has learned it may be down.
+// See `docs/internals/protocol.md#bootstrap`.
 
 use std::time::Duration;
 

@@ -1,5 +1,6 @@
-//! A node that waits for its seat (`docs/internals/protocol.md#reconfiguration`), because the cluster does not have
-//! that seat yet, or another store holds it and is unreachable.
+//! A node that waits for its seat, because the cluster does not have that seat yet, or another store holds it and is
+//! unreachable.
+// See `docs/internals/protocol.md#reconfiguration`.
 
 use std::time::Duration;
 

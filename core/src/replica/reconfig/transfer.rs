@@ -1,4 +1,4 @@
-//! The state transfer that lets a store vote under a new roster (`docs/internals/protocol.md#reconfiguration`).
+//! The state transfer that lets a store vote under a new roster.
 //!
 //! A seat that has learned the next roster is *sealed*: it never again replies to a query of the previous epoch. It
 //! sends its store's state to the others, as does a seat that already votes under the new roster. A store starts to
@@ -10,6 +10,7 @@
 //!
 //! A seat that cannot vote for longer than `heartbeat` reports this with Voting, and peers stop counting it in their
 //! status. A new seat answers Copying while it catches up, and others route around it.
+// See `docs/internals/protocol.md#reconfiguration`.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! How far away a seat is (`docs/internals/protocol.md#distance`).
+//! How far away a seat is.
 //!
 //! This affects only the route of a request. Neither agreement nor sessions depend on it.
 //!
@@ -11,6 +11,7 @@
 //! **A near seat.** An observer skips the seats that are further away than two round trips to its nearest healthy one,
 //! plus 5 ms, until a request has timed out or was refused. A seat that has answered no ping yet counts as the
 //! furthest.
+// See `docs/internals/protocol.md#distance`.
 
 use super::constants::Micros;
 use super::constants::distance::STEADY_FOR;

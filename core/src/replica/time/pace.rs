@@ -1,4 +1,4 @@
-//! How long a quorum currently takes to reply (`docs/internals/protocol.md#timeouts`).
+//! How long a quorum currently takes to reply.
 //!
 //! A node that waits for anything sends *echoes*: heartbeats that belong to no session. Their acknowledgements pass
 //! through the same links, queues and disks as votes. Each has its own number, so a lost one does not look slow.
@@ -15,6 +15,7 @@
 //! | retries after it was outbid | 2 per try, up to 8; in a fast cluster only from the fifth try |
 //! | moves a request to the next seat | 8, or 3 for the first move of a renewal |
 //! | abandons a pause | 10 |
+// See `docs/internals/protocol.md#timeouts`.
 
 use std::collections::VecDeque;
 use std::time::Duration;

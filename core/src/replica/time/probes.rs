@@ -1,4 +1,4 @@
-//! Which seats are too slow to wait for (`docs/internals/protocol.md#slow-seats`).
+//! Which seats are too slow to wait for.
 //!
 //! A late request proves nothing about its seat: the disks may be busy, or the key contended. So it only starts a
 //! *probe*, a ping to every seat. A seat is slow if it stays silent well after a quorum has answered.
@@ -37,6 +37,7 @@
 //!
 //! A seat that receives hundreds of messages during a probe gives the quorum at least 64 ms beyond its distance, and
 //! likewise a seat whose last ping was late already.
+// See `docs/internals/protocol.md#slow-seats`.
 
 use std::time::Duration;
 

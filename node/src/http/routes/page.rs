@@ -1,4 +1,4 @@
-//! The page of `web/www`, with this node as its back end. All its URLs are relative, for proxies with a sub-path.
+//! The web page, with this node as its back end. All its URLs are relative, for proxies with a sub-path.
 
 use axum::Router;
 use axum::extract::Path;
@@ -6,7 +6,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 
-/// Paths below `web`, with their content. `build.rs` collects them.
+/// The paths of the page's files, with their content. The build script collects them.
 static FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
 
 /// Forbids resources from other origins, and framing.

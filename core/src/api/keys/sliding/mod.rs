@@ -1,8 +1,9 @@
-//! Keys with a sliding expiry (`docs/internals/protocol.md#sliding-expiry`).
+//! Keys with a sliding expiry.
 //!
 //! Such a key is attached to a TTL session that has the same nonce as the entry's request. Nonces are unique, so no
 //! other entry has that mark, not even one that is bound to this key. A set therefore never renews the session of a
 //! lock or of another key.
+// See `docs/internals/protocol.md#sliding-expiry`.
 
 mod refresh;
 pub(super) mod swap;

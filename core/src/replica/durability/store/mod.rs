@@ -18,7 +18,8 @@ use crate::storage::{Batch, Loaded, Record};
 use crate::types::{Bootstrap, Epoch, Error, KeyId, NodeId, Opening, Seat, StoreId};
 use crate::wire::PROTOCOL;
 
-/// The version of the record format. All older ones are still read (`docs/internals/formats.md#store`).
+/// The version of the record format. All older ones are still read.
+// See `docs/internals/formats.md#store`.
 const FORMAT: u32 = 8;
 
 /// The format until the upgrade is finished. The previous release can read it.

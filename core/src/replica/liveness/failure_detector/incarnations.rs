@@ -1,8 +1,9 @@
-//! The incarnations that a seat knows, and which of them it suspects (`docs/internals/protocol.md#leases`).
+//! The incarnations that a seat knows, and which of them it suspects.
 //!
 //! An incarnation is one run of a node. It has *left*, permanently, once it announces that or a later run of the same
 //! node sends a `Hello`. This seat *suspects* it once it has no link and has been silent for `session_grace`. Both are
 //! local, volatile views. Only their consequence, the end of a session, is decided by consensus.
+// See `docs/internals/protocol.md#leases`.
 
 use std::time::Duration;
 

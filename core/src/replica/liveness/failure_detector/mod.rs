@@ -1,10 +1,10 @@
-//! The failure detector, which ends the sessions of failed nodes and expired deadlines
-//! (`docs/internals/protocol.md#leases`).
+//! The failure detector, which ends the sessions of failed nodes and expired deadlines.
 //!
 //! A seat that suspects the owner of a session with attached keys queries the other seats. If a quorum, including
 //! itself, confirms the suspicion in timely replies to one query, the seat proposes the session's end in its end
 //! register, and ordinary Paxos decides it. The query is repeated until the session has ended or the node is back, so
 //! no end is lost. One bad link or one isolated seat cannot end a session.
+// See `docs/internals/protocol.md#leases`.
 
 mod clocks;
 mod incarnations;

@@ -1,4 +1,4 @@
-//! This node's sessions and their heartbeats (`docs/internals/protocol.md#leases`).
+//! This node's sessions and their heartbeats.
 //!
 //! While any session is open, the node sends heartbeats to all seats, several per `suspend_after`, and counts the
 //! acknowledgements. Its sessions are *suspended* unless a quorum has acknowledged a heartbeat sent within the last
@@ -7,6 +7,7 @@
 //!
 //! A steady clock may stop while the machine sleeps, so the age of a heartbeat is measured on the wall clock too, and
 //! the greater age counts.
+// See `docs/internals/protocol.md#leases`.
 
 mod demand;
 mod episodes;

@@ -1,4 +1,4 @@
-//! The order in which requests get a busy key or a lock, across seats (`docs/internals/protocol.md#the-queue`).
+//! The order in which requests get a busy key or a lock, across seats.
 //!
 //! The queue sees requests only as [`Wish`]es, and its only power is to *hold* one for a limited time. Seats need not
 //! agree on the order, and a lost announcement costs only time.
@@ -12,6 +12,7 @@
 //!    An observer whose only rival is its seat keeps the turn for half a round trip after its win.
 //! 4. A seat yields to another for a few round trips beyond the announced turn, and then forgets that place. It
 //!    does so too if it has no request of its own. A seat without a place tells one that waits at a vacant key.
+// See `docs/internals/protocol.md#the-queue`.
 
 mod line;
 mod losses;

@@ -1,4 +1,4 @@
-//! Sets of different nodes that share one swap (`docs/internals/protocol.md#combined-swaps`).
+//! Sets of different nodes that share one swap.
 //!
 //! A set that is overwritten at once needs a revision, but its value need not be stored. So the set that has the turn,
 //! the *carrier*, skips extra revisions, which its seat gives to the sets that wait there. If such a *passenger* misses
@@ -6,6 +6,7 @@
 //!
 //! A Set is an Update that ignores the old value. When a lost first try gets its turn, its seat answers Offer with the
 //! number of other lost sets that wait there. The next try skips that many more revisions.
+// See `docs/internals/protocol.md#combined-swaps`.
 
 use super::attempt::Attempt;
 use super::decision::{Carrier, Evidence, Offer, decide};

@@ -1,4 +1,5 @@
-//! A pending swap, and what is known of its fate (`docs/internals/protocol.md#swaps`).
+//! A pending swap, and what is known of its fate.
+// See `docs/internals/protocol.md#swaps`.
 
 use crate::rules::Rules;
 use crate::types::{Entry, Generation, KeyVersion, RequestId, Stamp, SwapId, Value};

@@ -1,5 +1,4 @@
-//! The outcome of a write whose generation has ended before its seat learned it
-//! (`docs/internals/protocol.md#inquiries`).
+//! The outcome of a write whose generation has ended before its seat learned it.
 //!
 //! Acceptors drop their votes with a generation, so a quorum cannot always tell. The seat then asks *all* seats. Their
 //! replies count only in the **term** in which the write was sent: while the seats and the links to all of them last,
@@ -13,6 +12,7 @@
 //!   compaction can end a latch too. So all seats must reply afterwards, in an epoch that this seat knows.
 //!
 //! Otherwise the write fails with `LeaseEnded`.
+// See `docs/internals/protocol.md#inquiries`.
 
 use crate::replica::peers::{Electorate, Poll};
 use crate::replica::policy::timeouts;

@@ -1,4 +1,4 @@
-//! Votes that also go to the seat that has forwarded an entry (`docs/internals/protocol.md#distance`).
+//! Votes that also go to the seat that has forwarded an entry.
 //!
 //! That seat then learns the decision without waiting for the home seat's announcement. The home seat still counts and
 //! announces as usual, so a lost message only costs time.
@@ -7,6 +7,7 @@
 //! is not the home seat's vote, because it leaves before the sync. Neither is an entry adopted from an earlier epoch.
 //!
 //! The home seat asks for these votes by following its Accept with `ShareVote`. They carry the acceptors' lease flags.
+// See `docs/internals/protocol.md#distance`.
 
 use super::acceptor::AcceptorHandler;
 use super::learner::LearnerHandler;

@@ -1,7 +1,8 @@
-//! Sends decisions to the standbys of a room (`docs/internals/protocol.md#seats-in-a-room`).
+//! Sends decisions to the standbys of a room.
 //!
 //! A room may be recovered from a standby's copy, so that should have what the device's page has shown. Catching up
 //! alone leaves it a heartbeat behind. Safety does not depend on these messages.
+// See `docs/internals/protocol.md#seats-in-a-room`.
 
 use crate::replica::policy::routes::{MAX_FOR_STANDBY, notifies_standby};
 use crate::replica::runtime::Context;

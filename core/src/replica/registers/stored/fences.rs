@@ -1,4 +1,4 @@
-//! Fences against round-0 ballots from before a restart (`docs/internals/protocol.md#the-fast-path`).
+//! Fences against round-0 ballots from before a restart.
 //!
 //! A key's home seat sends Accept while its own vote is still being written. If it crashes then, it no longer knows
 //! what it proposed, and must not propose another entry in round 0. So after a restart it runs both phases until a
@@ -7,6 +7,7 @@
 //! it.
 //!
 //! This is the state of the seats that confirm. `durability::round_zero` is the home seat's side.
+// See `docs/internals/protocol.md#the-fast-path`.
 
 use std::hash::{Hash, Hasher};
 

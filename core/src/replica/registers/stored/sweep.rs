@@ -1,7 +1,8 @@
-//! The background scan for vacant keys (`docs/internals/protocol.md#compaction`).
+//! The background scan for vacant keys.
 //!
 //! While this store votes, no key is vacant in a generation below the *floor*. So a key that is vacant at the floor
 //! needs neither a record nor a row. The sweep deletes such keys, and counts those that a higher floor would free.
+// See `docs/internals/protocol.md#compaction`.
 
 use std::time::Duration;
 

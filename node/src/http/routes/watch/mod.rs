@@ -1,4 +1,5 @@
-//! Watches, as server-sent events or over a WebSocket (`docs/reference/http.md`).
+//! Watches, as server-sent events or over a WebSocket.
+// See `docs/reference/http.md`.
 
 mod events;
 mod feed;

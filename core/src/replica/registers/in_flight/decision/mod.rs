@@ -1,4 +1,4 @@
-//! What a pending request is told (`docs/internals/protocol.md#linearizability`).
+//! What a pending request is told.
 //!
 //! [`decide`] is the only source of a request's result, apart from a timeout and a refusal by the quota. It has no side
 //! effects. An answer must describe a state that the key had between the request's arrival and now:
@@ -10,6 +10,7 @@
 //!    which a quorum was still in a generation that is now over.
 //! 4. A write has won if a quorum accepted it while it was in force. It is told that it has lost only once no copy of
 //!    it can have won.
+// See `docs/internals/protocol.md#linearizability`.
 
 mod answer;
 mod evidence;

@@ -1,7 +1,8 @@
-//! A copy-on-write view of all keys at one moment, for a backup (`docs/internals/protocol.md#backups`).
+//! A copy-on-write view of all keys at one moment, for a backup.
 //!
 //! Records that have not changed since the cut are read from the table. The old state of the others is kept until the
 //! reader has passed them. New keys cost nothing.
+// See `docs/internals/protocol.md#backups`.
 
 use super::held::Held;
 use crate::sorted::{Map, Set};

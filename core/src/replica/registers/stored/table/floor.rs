@@ -1,7 +1,8 @@
-//! Raising the floor without visiting every record (`docs/internals/protocol.md#compaction`).
+//! Raising the floor without visiting every record.
 //!
 //! Only the *active* records move at once: those with a vote or a pin. Any other record without an entry reads as if
 //! it had moved, and does so when it is next opened.
+// See `docs/internals/protocol.md#compaction`.
 
 use super::held::Held;
 use super::records::{KeyRecord, Records};

@@ -3,9 +3,9 @@
 //! Every change of that state goes through [`Table`], which keeps its three parts consistent: the [`Records`], the
 //! [`Journal`] of changes, and the index of [`Leases`].
 //!
-//! An ended lease is one bit on a *page* (`docs/internals/protocol.md#ended-leases`). Once its end is learned, the row
-//! of the end register is deleted. Only one entry is ever proposed there, so the bit is enough to recreate the record.
-//! Pages are rows that are local to this store, and catch-up merges them. The same goes for the receipts of swaps.
+//! An ended lease is one bit on a *page*. Once its end is learned, the row of the end register is deleted. Only one
+//! entry is ever proposed there, so the bit is enough to recreate the record. Pages are rows that are local to this
+//! store, and catch-up merges them. The same goes for the receipts of swaps.
 //!
 //! The table grows in small steps, because a seat answers nothing while it moves records. Its indexes hold slot numbers
 //! instead of keys. Listings sort the keys as they go, which makes puts cheaper.
@@ -16,6 +16,7 @@
 //! used.
 //!
 //! A key's row is written twice, as a vote and as a learned entry. Only the first write delays the put.
+// See `docs/internals/protocol.md#ended-leases`.
 
 mod additions;
 mod changes;

@@ -1,4 +1,4 @@
-//! The receipts of swaps, and the removal of rows that have expired (`docs/internals/protocol.md#retention`).
+//! The receipts of swaps, and the removal of rows that have expired.
 //!
 //! A store that has had a receipt always has that receipt, a later one of its lane, or a horizon that covers it.
 //!
@@ -6,6 +6,7 @@
 //! of that lease's end drops the vacant row without a floor. Its forgotten votes can let another entry be chosen there,
 //! but never in force, because the store flags the lease in every later reply. Seats end an intent's latch with its
 //! session. The slots of a barrier are dropped in the same way once it is open, because any party then passes.
+// See `docs/internals/protocol.md#retention`.
 
 use std::time::Duration;
 

@@ -1,5 +1,4 @@
-//! Pages of ended leases and rosters that a later record covers
-//! (`docs/internals/protocol.md#retiring-pages-and-rosters`).
+//! Pages of ended leases and rosters that a later record covers.
 //!
 //! Pages of ended leases have three levels, and a bit on an upper level stands for a whole page below. But few pages
 //! fill by themselves, because a put that loses or is abandoned never ends its lease. So a compaction ends the rest:
@@ -26,6 +25,7 @@
 //!   level, the first could pass an incomplete state to a successor, which would suspect the owner too early.
 //! * The markers of locks that were shared before the upgrade. A client that has seen the marker uses the gate, while a new one would take the vacant
 //!   key.
+// See `docs/internals/protocol.md#retiring-pages-and-rosters`.
 
 use super::Table;
 use super::records::{KeyRecord, Records};
