@@ -138,7 +138,7 @@ pub mod reexports {
     pub use {futures, paxoskv_core, serde, serde_json, tokio};
 }
 
-/// Runs the README's examples as doc tests.
+/// Runs the examples of the crate's README as doc tests.
 #[cfg(doctest)]
-#[doc = include_str!("../../README.md")]
+#[doc = include_str!("../README.md")]
 pub struct Readme;
