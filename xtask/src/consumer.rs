@@ -34,8 +34,9 @@ pub(crate) fn build() -> Result<(), String> {
     let (source, options) = (git_source()?, dependency_options(&readme)?);
 
     let small = create("small", &format!("{source},{options}"))?;
-    write(&small.join("tests/readme.rs"), failover_test(&readme)?)?;
-    cargo(&small, &["test", "--no-run", "--test", "readme"])?;
+    let tutorial = read(&root().join("docs/start/rust.md"))?;
+    write(&small.join("tests/failover.rs"), failover_test(&tutorial)?)?;
+    cargo(&small, &["test", "--no-run", "--test", "failover"])?;
     check_versions(&read(&root().join(SOURCE).join("Cargo.lock"))?, &read(&small.join("Cargo.lock"))?)?;
 
     let http = create("http", &format!("{source},{}", options.replace("\"ws", "\"http")))?;
@@ -79,7 +80,7 @@ pub(crate) fn test() -> Result<(), String> {
     let small = path("small");
     certificate::self_signed(&small, &["127.0.0.1".to_owned()])?;
     cargo(&small, &["run", "--locked"])?;
-    cargo(&small, &["test", "--locked", "--test", "readme"])?;
+    cargo(&small, &["test", "--locked", "--test", "failover"])?;
     cargo(&path("http"), &["test", "--locked", "--test", "http"])
 }
 
@@ -117,10 +118,14 @@ fn blocks<'a>(page: &'a str, language: &'a str) -> impl Iterator<Item = &'a str>
     fenced.filter_map(move |block| Some(block.strip_prefix(language)?.split_once('\n')?.1))
 }
 
-fn failover_test(readme: &str) -> Result<&str, &'static str> {
-    blocks(readme, "rust")
-        .find(|code| code.contains("TestCluster") && code.contains("#[tokio::test"))
-        .ok_or("README.md has no Rust block with a `#[tokio::test]` that uses `TestCluster`")
+/// The Rust tutorial's service and its test, without `main`.
+fn failover_test(tutorial: &str) -> Result<String, &'static str> {
+    let code: Vec<_> = blocks(tutorial, "rust").filter(|code| !code.contains("#[tokio::main]")).collect();
+    if code.iter().any(|code| code.contains("TestCluster") && code.contains("#[tokio::test")) {
+        Ok(code.join("\n\n"))
+    } else {
+        Err("docs/start/rust.md has no Rust block with a `#[tokio::test]` that uses `TestCluster`")
+    }
 }
 
 fn packages(lock: &str) -> impl Iterator<Item = &str> {

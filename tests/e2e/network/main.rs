@@ -87,9 +87,9 @@ impl Lab {
 const ONE_BRIDGE: [&[u8]; 3] = [&[1], &[1], &[1]];
 
 #[test]
-fn three_machines_find_each_other_with_the_commands_of_the_readme() {
-    let readme = std::fs::read_to_string(guide::folder().join("../README.md")).unwrap();
-    let block = readme.split("```").find(|block| block.contains("--transport libp2p")).unwrap();
+fn three_machines_find_each_other_with_the_commands_of_the_tutorial() {
+    let tutorial = std::fs::read_to_string(guide::folder().join("start/cli.md")).unwrap();
+    let block = tutorial.split("```").find(|block| block.contains("--transport libp2p")).unwrap();
     let mut commands = block.lines().skip(1).filter_map(|line| line.split('#').next());
 
     let mut lab = Lab::new(ONE_BRIDGE);

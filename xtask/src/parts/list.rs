@@ -176,7 +176,7 @@ fn javascript() -> Vec<Part> {
             .needs(&[Commit("HEAD")])
             .after(&["build/consumer"])
             .reads(PRODUCT)
-            .reads(&["README.md", "tests/compat/consumer"]),
+            .reads(&["README.md", "docs/start/rust.md", "tests/compat/consumer"]),
     ]
 }
 

@@ -16,7 +16,7 @@ fn a_page_that_ends_leaves_no_uncaught_error(kind: Kind) {
     let example = scripts(include_str!("../../../../README.md"), "Browser tabs")[0];
     let start = "
         const note = (error) => (sessionStorage.failure = localStorage.failure = error);
-        const code = given.replace('\"paxoskv\"', `\"${location.origin}/pkg/paxoskv.js\"`);
+        const code = given.replace('\"paxoskv/lite\"', `\"${location.origin}/pkg/paxoskv.js\"`);
         import(URL.createObjectURL(new Blob([code], { type: 'text/javascript' }))).catch(note);
         await new Promise((log) => (console.log = log));
         const untilLost = ({ signal }) => new Promise((lost) => (signal.onabort = lost));

@@ -141,7 +141,7 @@ fn a_token_is_refreshed_by_one_tab(kind: Kind) {
         let tabs = browser.tabs::<4>(&site);
         for tab in &tabs {
             tab.run_with(
-                "const code = given.code.replace('\"paxoskv\"', `\"${location.origin}/pkg/${given.module}\"`);
+                "const code = given.code.replace('\"paxoskv/lite\"', `\"${location.origin}/pkg/${given.module}\"`);
                  const module = URL.createObjectURL(new Blob([code], { type: 'text/javascript' }));
                  ({ token: window.token } = await import(module));",
                 json!({ "module": module, "code": code }),
@@ -164,7 +164,7 @@ fn a_token_is_refreshed_by_one_tab(kind: Kind) {
     }
 }
 
-/// The README claims that its example also runs with `paxoskv/lite`.
+/// The example imports `paxoskv/lite`, and must run unchanged with the full build.
 fn the_first_example_of_the_readme_works(kind: Kind) {
     let browser = Browser::start(kind);
     let code = scripts(include_str!("../../../../README.md"), "Browser tabs")[0];
@@ -173,7 +173,7 @@ fn the_first_example_of_the_readme_works(kind: Kind) {
         let open = || {
             let tab = browser.tab(&site);
             tab.run_with(
-                "const code = given.code.replace('\"paxoskv\"', `\"${location.origin}/pkg/${given.module}\"`);
+                "const code = given.code.replace('\"paxoskv/lite\"', `\"${location.origin}/pkg/${given.module}\"`);
                  window.logged = new Promise((log) => (console.log = log));
                  import(URL.createObjectURL(new Blob([code], { type: 'text/javascript' })));",
                 json!({ "module": module, "code": code }),

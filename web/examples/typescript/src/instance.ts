@@ -1,8 +1,6 @@
 // The README's instance.
 
-declare const secret: string;
-declare function sendReport(): Promise<void>;
-
 import { join } from "paxoskv/node";
-const cluster = await join("jobs", { peers: ["app1:7401", "app2:7401", "app3:7401"], secret, data: "/var/lib/app" });
-await cluster.lock("report", sendReport);
+
+const cluster = await join("node-demo", { peers: ["localhost:7401", "localhost:7402", "localhost:7403"] });
+await cluster.lock("report", ({ fencingToken }) => console.log(`my turn, with token ${fencingToken}`));

@@ -1,8 +1,9 @@
-// The code of README.md.
+// The README's tab.
 
-import { join } from "paxoskv";
-const cluster = await join("demo", { transport: "tabs" });
-const { value, won } = await cluster.put("leader", { name: "anna", since: new Date() }, { session: cluster.session });
+import { join } from "paxoskv/lite";
+
+const cluster = await join("demo");
+const { value, won } = await cluster.put("leader", { name: "anna" }, { session: cluster.session });
 console.log(won ? "I lead" : `${value.name} leads`);
 for await (const { vacant } of cluster.watch("leader")) if (vacant) location.reload();
 
