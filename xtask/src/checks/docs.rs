@@ -12,7 +12,8 @@ use std::fs;
 
 use pulldown_cmark::{Event, LinkType, Options, Parser, Tag, TagEnd};
 
-use crate::run::{git, output, root};
+use super::calls;
+use crate::run::{all_errors, git, output, root};
 
 /// Copies of earlier releases. They are not checked, and their names do not count as existing.
 const FROZEN: &str = "tests/compat/frozen/";
@@ -26,12 +27,16 @@ const GENERATED: &[&str] = &["web/pkg"];
 /// Files that define names.
 const CODE: &[&str] = &[".rs", ".js", ".mjs", ".ts", ".tsx"];
 
-/// Checks all files that Git tracks.
+/// Checks all files that Git tracks, and the tables of calls.
 ///
 /// # Errors
 ///
-/// Every broken reference, with its file and line.
+/// Every broken reference, with its file and line, and every call that a table has wrong.
 pub fn check() -> Result<(), String> {
+    all_errors([check_references(), calls::check()])
+}
+
+fn check_references() -> Result<(), String> {
     let listed = output(git().args(["ls-files", "-z"])).ok_or("`git ls-files` failed")?;
     let paths = listed.split('\0').filter(|path| root().join(path).is_file());
     // Binary files can be linked to, but have no text.

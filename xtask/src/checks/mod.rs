@@ -1,5 +1,6 @@
 //! What CI checks beside the tests.
 
+mod calls;
 pub mod docs;
 pub mod javascript;
 pub mod versions;
