@@ -66,7 +66,10 @@ export interface JoinOptions extends CallOptions {
    * it has a `seat`. `secret` does not protect these links.
    */
   links?: LinksHook | undefined;
-  /** Whether to ask the browser not to clear the data when disk space is low. True unless set. */
+  /**
+   * Whether to ask the browser not to clear the data when disk space is low. True unless set. Firefox then asks the
+   * user for a permission.
+   */
   persist?: boolean | undefined;
   /** The time for `join` itself, which does not wait for a quorum. When it is over, `join` is rejected with `Timeout`. */
   timeout?: Milliseconds | undefined;
@@ -83,7 +86,7 @@ export interface JoinOptions extends CallOptions {
   /** A session, and all that is bound to it, is suspended after so long without a quorum. 75 s between tabs, else half of the grace. */
   suspendAfter?: Milliseconds | undefined;
   /**
-   * A link to a native node is closed after this much silence, or up to three times as much if round trips are slow.
+   * A link to a native node is closed after this much silence, or up to 16 times as much if the cluster is slow.
    * A link between tabs is closed after seven times as much. At least 10 ms. 2 s unless set, or 3 s among tabs.
    * Hung tabs that block the quorum lose their seats after this time, but no sooner than after 3 s.
    */
