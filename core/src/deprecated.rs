@@ -1,5 +1,5 @@
 //! Deprecated aliases for names from an earlier release.
-// `docs/operations/upgrades.md` lists the names that have no alias.
+// `docs/operations/older-releases.md` lists the names that have no alias.
 #![allow(deprecated)]
 
 use std::time::Duration;

@@ -1,5 +1,5 @@
 //! The names of release c282ff8, as aliases of the current API.
-// `docs/operations/upgrades.md` lists the names that have no alias.
+// `docs/operations/older-releases.md` lists the names that have no alias.
 #![allow(deprecated)]
 
 /// Core items that remain re-exported at the crate root.

@@ -1,5 +1,5 @@
 //! Deprecated aliases for the API of release c282ff8.
-// `docs/operations/upgrades.md` lists the names that have no alias.
+// `docs/operations/older-releases.md` lists the names that have no alias.
 
 #[doc(hidden)]
 #[deprecated = "use `Secret` and `BadSecret` at the crate's root"]

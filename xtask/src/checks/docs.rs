@@ -19,7 +19,8 @@ use crate::run::{all_errors, git, output, root};
 const FROZEN: &str = "tests/compat/frozen/";
 
 /// Pages that have to cite removed names.
-const HISTORICAL: &[&str] = &["CHANGELOG.md", "docs/operations/upgrades.md"];
+const HISTORICAL: &[&str] =
+    &["CHANGELOG.md", "docs/operations/older-releases.md", "docs/operations/upgrades.md"];
 
 /// Build outputs that pages may cite.
 const GENERATED: &[&str] = &["web/pkg"];
