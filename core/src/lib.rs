@@ -69,7 +69,7 @@
 //!
 //! To read the implementation, start with [`paxos`]. Continue with [`replica`], which documents how it is driven, its
 //! invariant and its components.
-// The safety argument is in `docs/internals/protocol.md`, and its terms are in `docs/glossary.md`.
+// The safety argument is in `docs/internals/protocol.md`, and its terms are in `docs/internals/glossary.md`.
 
 mod api;
 pub mod codec;
