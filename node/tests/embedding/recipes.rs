@@ -107,6 +107,31 @@ async fn a_leaders_state_passes_to_its_successor() {
     assert_eq!(cluster.node(3).owner("scheduler/state").await, Ok(Some(second.session().id())));
 }
 
+/// Waits for all players of a round. The barrier closes a minute later, and leaves nothing behind.
+async fn start_round(cluster: &Cluster, round: u32, players: u32) -> Result<(), Error> {
+    let barrier = cluster.barrier(format!("round/{round}"), players);
+    barrier.expires_in(Duration::from_secs(60)).wait().await?;
+    Ok(())
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_round_waits_for_all_players() {
+    let cluster = TestCluster::new(3).await;
+    let player = |node| {
+        let cluster = cluster.node(node);
+        tokio::spawn(async move { start_round(&cluster, 1, 3).await })
+    };
+    // The second pass finds the barrier closed again.
+    for _ in 0..2 {
+        let early = [player(1), player(2)];
+        sleep(SETTLE).await;
+        assert!(early.iter().all(|player| !player.is_finished()));
+        let results = try_join_all(early.into_iter().chain([player(3)])).await.unwrap();
+        assert_eq!(results, [Ok(()), Ok(()), Ok(())]);
+        sleep(Duration::from_secs(60) + SETTLE).await;
+    }
+}
+
 /// Returns whether the work was completed.
 async fn with_lock(cluster: &Cluster, work: impl AsyncFnOnce(Generation)) -> Result<bool, Error> {
     let guard = cluster.lock("accounts").await?;
