@@ -141,7 +141,7 @@ fn a_token_is_refreshed_by_one_tab(kind: Kind) {
         let tabs = browser.tabs::<4>(&site);
         for tab in &tabs {
             tab.run_with(
-                "const code = given.code.replace('\"paxoskv/lite\"', `\"${location.origin}/pkg/${given.module}\"`);
+                "const code = given.code.replace('\"paxoskv\"', `\"${location.origin}/pkg/${given.module}\"`);
                  const module = URL.createObjectURL(new Blob([code], { type: 'text/javascript' }));
                  ({ token: window.token } = await import(module));",
                 json!({ "module": module, "code": code }),
