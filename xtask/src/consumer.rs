@@ -1,12 +1,14 @@
 //! Adds the crate to an existing application, `tests/compat/consumer`, as the README instructs.
 //!
-//! The crate comes from a Git URL of `HEAD`, so uncommitted changes are not tested. With a path, Cargo would change the
-//! application's locked versions instead of reporting a conflict.
+//! That application gets the packed crates. The libp2p tutorial and `cargo install` get a Git URL of `HEAD`, so they do
+//! not test uncommitted changes.
 
 use std::path::{Path, PathBuf};
 
 use crate::certificate;
 use crate::files::{copy, empty_directory, read, write};
+use crate::markdown::{blocks, dependency_options};
+use crate::published::{self, VERSION};
 use crate::run::{cargo_command, git, root, run, target};
 
 const SOURCE: &str = "tests/compat/consumer";
@@ -31,12 +33,14 @@ fn cargo(application: &Path, arguments: &[&str]) -> Result<(), String> {
 /// resolves the dependencies.
 pub(crate) fn build() -> Result<(), String> {
     let readme = read(&root().join("README.md"))?;
-    let (source, options) = (git_source()?, dependency_options(&readme)?);
+    let (source, options) = (format!("version = {VERSION:?}"), dependency_options(&readme)?);
 
     let small = create("small", &format!("{source},{options}"))?;
     let tutorial = read(&root().join("docs/start/rust.md"))?;
     write(&small.join("tests/failover.rs"), failover_test(&tutorial)?)?;
-    cargo(&small, &["test", "--no-run", "--test", "failover"])?;
+    // The long tier runs it, in an empty directory.
+    write(&small.join("examples/readme.rs"), blocks(&readme, "rust").collect::<Vec<_>>().join("\n\n"))?;
+    cargo(&small, &["test", "--no-run", "--test", "failover", "--example", "readme"])?;
     check_versions(&read(&root().join(SOURCE).join("Cargo.lock"))?, &read(&small.join("Cargo.lock"))?)?;
 
     let http = create("http", &format!("{source},{}", options.replace("\"ws", "\"http")))?;
@@ -53,7 +57,7 @@ pub(crate) fn build() -> Result<(), String> {
 
 /// Builds the libp2p tutorial, in an application that has already locked its own `libp2p`.
 pub(crate) fn build_chat() -> Result<(), String> {
-    let source = git_source()?;
+    let source = format!("git = {:?}", git_url()?);
     let tutorial = read(&root().join("docs/start/libp2p.md"))?;
     let (from, to) = (root().join(SOURCE).join("chat"), path("chat"));
     let manifest = read(&from.join("Cargo.toml"))?;
@@ -84,13 +88,23 @@ pub(crate) fn test() -> Result<(), String> {
     cargo(&path("http"), &["test", "--locked", "--test", "http"])
 }
 
+/// Installs the binary from a Git URL, and returns it. `long/dist` tests an optimised one.
+pub(crate) fn install() -> Result<PathBuf, String> {
+    let directory = path("installed");
+    empty_directory(&directory)?;
+    let mut cargo = cargo_command();
+    cargo.args(["install", "--locked", "--profile=test", "--git", &git_url()?, "paxoskv"]);
+    run(cargo.arg("--root").arg(&directory).arg("--target-dir").arg(published::target_directory()))?;
+    Ok(directory.join("bin/paxoskv"))
+}
+
 /// Copies `HEAD` to a repository of its own, because Cargo refuses a clone that belongs to another user.
-fn git_source() -> Result<String, String> {
+fn git_url() -> Result<String, String> {
     let repository = path("paxoskv.git");
     run(git().args(["init", "--quiet", "--bare", "--initial-branch=main"]).arg(&repository))?;
     run(git().arg("--git-dir").arg(&repository).args(["config", "receive.shallowUpdate", "true"]))?;
     run(git().args(["send-pack", "--quiet", "--force"]).arg(&repository).arg("HEAD:refs/heads/main"))?;
-    Ok(format!("git = {:?}", format!("file://{}", repository.display())))
+    Ok(format!("file://{}", repository.display()))
 }
 
 /// Copies the application, and adds the dependency.
@@ -101,21 +115,11 @@ fn create(name: &str, dependency: &str) -> Result<PathBuf, String> {
         copy(&from.join(file), &to.join(file))?;
     }
     let manifest = read(&from.join("Cargo.toml"))?;
-    write(&to.join("Cargo.toml"), format!("{manifest}paxoskv = {{ {dependency} }}\n"))?;
+    write(
+        &to.join("Cargo.toml"),
+        format!("{manifest}paxoskv = {{ {dependency} }}\n{}", published::patch()?),
+    )?;
     Ok(to)
-}
-
-/// A page's dependency without its source, which is the first entry.
-fn dependency_options(page: &str) -> Result<&str, &'static str> {
-    let entries = page.lines().find_map(|line| line.strip_prefix("paxoskv = {")?.strip_suffix('}'));
-    let options = entries.and_then(|entries| Some(entries.split_once(',')?.1));
-    options.ok_or("the page has no line `paxoskv = { git = …, features = … }`")
-}
-
-/// A page's code blocks in one language.
-fn blocks<'a>(page: &'a str, language: &'a str) -> impl Iterator<Item = &'a str> {
-    let fenced = page.split("\n```").skip(1).step_by(2);
-    fenced.filter_map(move |block| Some(block.strip_prefix(language)?.split_once('\n')?.1))
 }
 
 /// The Rust tutorial's service and its test, without `main`.

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 use xtask::parts::process::Job;
 use xtask::parts::summary::Summary;
-use xtask::releases::{self, dist, windows};
+use xtask::releases::{self, dist, publish, windows};
 use xtask::run::cargo;
 use xtask::tools::setup;
 use xtask::{bench, checks, demo, fuzz, parts, structure};
@@ -45,6 +45,12 @@ enum Task {
     Dist {
         /// What to build [default: all]
         artifacts: Vec<dist::Artifact>,
+    },
+    /// Check the crates and the npm package as their users get them, and rehearse their upload.
+    Publish {
+        /// Then publish them to crates.io and npm. This cannot be undone.
+        #[arg(long)]
+        upload: bool,
     },
     /// Run tests for Windows under Wine, which `release` does, too
     Windows,
@@ -109,6 +115,7 @@ fn main() -> ExitCode {
         Task::Quick { filter } => parts::quick(filter.as_deref()),
         Task::Release => releases::check(),
         Task::Dist { artifacts } => dist::build(&artifacts),
+        Task::Publish { upload } => publish::publish(upload),
         Task::Windows => windows::check(),
         Task::Structure { crates } if crates.is_empty() => structure::check_all(),
         Task::Structure { crates } => {

@@ -3,6 +3,7 @@
 mod calls;
 pub mod docs;
 pub mod javascript;
+pub(crate) mod rustdoc;
 pub mod versions;
 
 use crate::fuzz;
@@ -10,17 +11,6 @@ use crate::run::{all_errors, cargo, cargo_command, command, output, run};
 use crate::rust_tabs;
 use crate::tools::setup::{self, WASI, WASM};
 use crate::tools::{ACTIONLINT, CARGO_DENY};
-
-/// The crates that others can depend on.
-pub(crate) const PUBLIC: [&str; 7] = [
-    "paxoskv-sorted",
-    "paxoskv-core",
-    "paxoskv-links",
-    "paxoskv-transport-ws",
-    "paxoskv-transport-webrtc",
-    "paxoskv-transport-libp2p",
-    "paxoskv",
-];
 
 /// Unlike `--all-targets`, this includes the tests that plain `cargo test` leaves out. `--benches` adds the unit tests.
 const ALL_TARGETS: &[&str] = &["--workspace", "--lib", "--bins", "--examples", "--benches", "--test", "*"];
@@ -144,12 +134,4 @@ pub(crate) fn documentation(features: &[&str]) -> Result<(), String> {
         .args(targets)
         .args(features)
         .env("RUSTDOCFLAGS", "-D warnings"))
-}
-
-/// Checks that each public crate can be packaged: that it needs nothing beside its folder but other packages.
-pub(crate) fn packages() -> Result<(), String> {
-    // `cargo xtask release` also compiles them.
-    let how = ["package", "--locked", "--quiet", "--no-verify", "--allow-dirty"];
-    let which = PUBLIC.iter().chain(&["paxoskv-web"]).flat_map(|name| ["-p", *name]);
-    cargo(&how.into_iter().chain(which).collect::<Vec<_>>())
 }

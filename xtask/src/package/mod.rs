@@ -2,6 +2,7 @@
 
 mod function_order;
 mod panics;
+pub(crate) mod tarball;
 mod wasm_opt;
 mod workerd;
 

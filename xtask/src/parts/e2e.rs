@@ -100,6 +100,8 @@ pub(super) enum Npm {
     Workerd,
     /// Beside other builds: earlier releases and Rust applications.
     Mixed,
+    /// The README's examples, from the packages.
+    Readme,
     Tabs,
 }
 
@@ -108,6 +110,7 @@ impl Npm {
         let subset = |module| match module {
             "webkit" => Some(Self::WebKit),
             "devices" => Some(Self::Devices),
+            "readme" => Some(Self::Readme),
             "workerd" => Some(Self::Workerd),
             "versions" | "rust_tabs" | "chat" => Some(Self::Mixed),
             _ => None,
@@ -130,7 +133,7 @@ impl Npm {
                 let (others, waiting) = both(|| run_tests(&mut others), || run_tests(&mut waiting));
                 all_errors([others, waiting])
             }
-            Self::WebKit | Self::Workerd | Self::Mixed => run_tests(&mut select(|_| true)?),
+            Self::WebKit | Self::Workerd | Self::Mixed | Self::Readme => run_tests(&mut select(|_| true)?),
         }
     }
 }

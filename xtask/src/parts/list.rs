@@ -6,8 +6,10 @@ use super::part::{Part, Queue};
 use super::released::Suite;
 use super::{known_failures, native, wasm};
 use crate::history::{self, BEFORE_QUEUE, BEFORE_SWAPS, OLDER, PREVIOUS, PREVIOUS_PROTOCOL, future};
+use crate::package::tarball;
+use crate::published::{self, unpacked};
 use crate::releases::{dist, semver};
-use crate::run::root;
+use crate::run::{all_errors, root};
 use crate::tools::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
     ACTIONLINT, BROWSERS, CARGO_DENY, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE,
@@ -49,7 +51,8 @@ fn deterministic() -> Vec<Part> {
             "tests/harness",
         ]),
         Part::new("build/native", binaries::build),
-        Part::new("check/references", checks::docs::check).needs(&[Commit("HEAD")]),
+        Part::new("check/references", || all_errors([checks::docs::check(), checks::rustdoc::check()]))
+            .needs(&[Commit("HEAD")]),
         Part::new("check/javascript", checks::javascript::check).needs(&[Tools(&[NODE, NPM])]),
         Part::new("check/dependencies", checks::dependencies).needs(&[Tools(&[CARGO_DENY])]),
         Part::new("check/workflows", checks::workflows).needs(&[Commit("HEAD"), Tools(&[ACTIONLINT])]),
@@ -75,7 +78,8 @@ fn builds() -> Vec<Part> {
             .after(&["build/native"])
             .needs(&[Commit(PREVIOUS_PROTOCOL)]),
         build("build/wasm-tests", wasm::build).needs(BINDGEN),
-        build("build/consumer", consumer::build).needs(&[Commit("HEAD")]),
+        build("build/crates", published::unpack),
+        build("build/consumer", consumer::build).after(&["build/crates"]),
         package("build/old-releases", history::build_old_releases)
             .needs(&[Commit(BEFORE_SWAPS), Commit(BEFORE_QUEUE)])
             .after(&["build/previous"]),
@@ -161,7 +165,7 @@ fn javascript() -> Vec<Part> {
     let node = |name, run| web(name, run).after(&["build/examples"]).queue(Queue::Waiting);
     vec![
         web("npm/sizes", package::check_sizes).after(&["build/package"]),
-        node("npm/types", || package::check_types(root())),
+        node("npm/types", || all_errors([package::check_types(root()), tarball::check()])),
         node("previous/types", || Suite::of(PREVIOUS)?.types()).needs(&[Commit(PREVIOUS)]),
         node("npm/node", || known_failures::run(&mut e2e::node_tests(root())?, known_failures::in_tap, &[]))
             .reads(MANUAL),
@@ -170,14 +174,22 @@ fn javascript() -> Vec<Part> {
         npm("previous/workerd", || Suite::of(PREVIOUS)?.workerd()).needs(&[Commit(PREVIOUS)]),
         browsers("npm/tabs", || Npm::Tabs.run(Tier::Default)),
         browsers("npm/devices", || Npm::Devices.run(Tier::Default)).needs(NAMESPACES),
+        browsers("npm/readme", || Npm::Readme.run(Tier::Default)).needs(NAMESPACES),
         browsers("npm/mixed", || Npm::Mixed.run(Tier::Default))
             .after(&["build/other-packages", "build/rust-tabs"]),
-        Part::new("native/consumer", consumer::test)
-            .needs(&[Commit("HEAD")])
-            .after(&["build/consumer"])
-            .reads(PRODUCT)
-            .reads(&["README.md", "docs/start/rust.md", "tests/compat/consumer"]),
+        Part::new("native/consumer", consumer::test).after(&["build/consumer"]).reads(PRODUCT).reads(&[
+            "README.md",
+            "docs/start/rust.md",
+            "tests/compat/consumer",
+        ]),
     ]
+}
+
+/// The crates as their users get them: from their packages, and from a Git URL.
+fn packages() -> Result<(), String> {
+    let installed =
+        consumer::install().and_then(|binary| dist::smoke::test(&binary, &binary.with_file_name("data")));
+    all_errors([installed, unpacked::check(), Npm::Readme.run(Tier::Long)])
 }
 
 fn long() -> Vec<Part> {
@@ -219,6 +231,10 @@ fn long() -> Vec<Part> {
         e2e("long/processes", e2e::long_processes).after(&["build/old-releases"]).reads(&["tests/e2e"]),
         Part::new("long/tls-fallback", native::tls_without_features).reads(PRODUCT),
         Part::new("long/fuzz", fuzz::test).needs(&[Tools(&[CXX])]).reads(PRODUCT).reads(&["fuzz"]),
+        Part::new("long/packages", packages)
+            .needs(NAMESPACES)
+            .needs(&[Wasm, Commit("HEAD")])
+            .after(&["build/native", "build/crates"]),
         Part::new("long/dist", || dist::build(&[]))
             .needs(&[Tools(&[MUSL_GCC, READELF])])
             .after(&["build/package"]),

@@ -1,10 +1,11 @@
-//! The files of a release, and the checks before one that take too long for CI.
+//! The files of a release, their upload, and the checks before one that take too long for CI.
 
 pub mod dist;
+pub mod publish;
 pub(crate) mod semver;
 pub mod windows;
 
-use crate::checks::PUBLIC;
+use crate::published::PUBLIC;
 use crate::run::{cargo, cargo_command, command, run};
 use crate::tools::CARGO_HACK;
 use crate::tools::setup::{self, WASM};

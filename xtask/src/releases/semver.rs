@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value as Json, json};
 
-use crate::checks::PUBLIC;
 use crate::files::{failed, read, write};
 use crate::history::{self, PREVIOUS};
+use crate::published::PUBLIC;
 use crate::run::{cargo_command, command, root, run, run_all, target};
 use crate::tools::SEMVER_CHECKS;
 use crate::tools::setup::WASM;

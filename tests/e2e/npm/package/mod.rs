@@ -4,5 +4,6 @@ pub(crate) mod bundlers;
 mod poker;
 mod react;
 mod react_rooms;
+mod readme;
 mod runtimes;
 mod workerd;

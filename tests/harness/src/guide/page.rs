@@ -18,7 +18,7 @@ const WITH_CARGO: [&str; 6] = [
     "start/workers",
 ];
 
-/// Tested files that contain the Rust blocks of all pages. The README's are doc tests, included by `node/src/lib.rs`.
+/// Tested files that contain the Rust blocks of all pages. `tests/e2e/npm/package/readme.rs` runs the README's.
 const RUST_SOURCES: [&str; 5] = [
     "../README.md",
     "../node/examples/job.rs",

@@ -1,22 +1,20 @@
 //! `cargo xtask dist`: builds the files of a release into `target/dist`. It publishes nothing.
 
 mod archive;
-mod smoke;
+pub(crate) mod smoke;
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 use sha2::{Digest, Sha256};
 
-use crate::checks::{self, PUBLIC};
 use crate::files::{copy, empty_directory, failed, write};
-use crate::package;
-use crate::run::{command, run, target};
+use crate::package::{self, tarball};
+use crate::published::{self, VERSION};
+use crate::run::target;
 use crate::tools::setup;
 use crate::tools::{NODE, NPM};
-
-const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// A part of a release.
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -29,13 +27,17 @@ pub enum Artifact {
     Npm,
 }
 
+pub(super) fn directory() -> PathBuf {
+    target().join("dist")
+}
+
 /// Builds these artifacts, or all if there are none, and their checksums.
 ///
 /// # Errors
 ///
 /// A build failed, is too large, or does not work.
 pub fn build(artifacts: &[Artifact]) -> Result<(), String> {
-    let directory = target().join("dist");
+    let directory = directory();
     empty_directory(&directory)?;
     for artifact in if artifacts.is_empty() { Artifact::value_variants() } else { artifacts } {
         match artifact {
@@ -50,19 +52,15 @@ pub fn build(artifacts: &[Artifact]) -> Result<(), String> {
 }
 
 fn crates(directory: &Path) -> Result<(), String> {
-    checks::packages()?;
-    PUBLIC.iter().chain(&["paxoskv-web"]).try_for_each(|name| {
-        let file = format!("{name}-{VERSION}.crate");
-        copy(&target().join("package").join(&file), &directory.join(&file))
+    published::pack()?.iter().try_for_each(|package| {
+        copy(&package.archive(), &directory.join(format!("{}-{VERSION}.crate", package.name)))
     })
 }
 
 fn npm(directory: &Path) -> Result<(), String> {
     setup::tools(&[NODE, NPM])?;
     package::build()?;
-    run(command(NPM.need()?)
-        .args(["pack", "./web/pkg", "--loglevel=warn", "--pack-destination"])
-        .arg(directory))
+    tarball::pack(directory).map(drop)
 }
 
 /// In the format of `sha256sum`, which macOS and Windows may lack.

@@ -10,7 +10,7 @@ use crate::run::{command, output};
 const VALUE: &str = r#"{"z":1,"a":2}"#;
 
 /// Starts a node with its store in `data`, and puts a value through its host name.
-pub(super) fn test(binary: &Path, data: &Path) -> Result<(), String> {
+pub(crate) fn test(binary: &Path, data: &Path) -> Result<(), String> {
     let free = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
     let address = free.map_err(|error| format!("no free port: {error}"))?;
     let node = ["node", "1", "--cluster-size=1", "--listen", &address.to_string(), "--data"];
