@@ -1,5 +1,7 @@
 //! All parts, in the order in which each queue runs them.
 
+use std::path::PathBuf;
+
 use super::binaries::{self, Tier};
 use super::e2e::{self, Cluster, Network, Npm};
 use super::part::{Part, Queue};
@@ -187,9 +189,8 @@ fn javascript() -> Vec<Part> {
 
 /// The crates as their users get them: from their packages, and from a Git URL.
 fn packages() -> Result<(), String> {
-    let installed =
-        consumer::install().and_then(|binary| dist::smoke::test(&binary, &binary.with_file_name("data")));
-    all_errors([installed, unpacked::check(), Npm::Readme.run(Tier::Long)])
+    let try_out = |binary: PathBuf| dist::smoke::test(&binary, &binary.with_file_name("data"));
+    all_errors([unpacked::check(), consumer::install().and_then(try_out), Npm::Readme.run(Tier::Long)])
 }
 
 fn long() -> Vec<Part> {
