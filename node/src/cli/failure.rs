@@ -107,7 +107,13 @@ impl From<Error> for Failure {
             Error::TooLarge { .. } | Error::InvalidArgument { .. } => Exit::Usage,
             _ => Exit::Error,
         };
-        Self { code: error.code(), ..Self::new(exit, error.to_string()) }
+        let message = match &error {
+            Error::TooLarge { what, .. } if what == "key" || what == "value" => {
+                format!("{error}; the limit is --max-{what}, both here and at the nodes")
+            }
+            _ => error.to_string(),
+        };
+        Self { code: error.code(), ..Self::new(exit, message) }
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 
+use super::limits::SizeArgs;
 use super::parse::{GivenTicket, sizes, ticket};
 
 #[derive(Args, Clone, Debug)]
@@ -29,6 +30,8 @@ pub(crate) struct ConnectionArgs {
     #[arg(long, env = "PAXOSKV_TICKET", value_name = "TICKET", value_parser = ticket,
           conflicts_with_all = ["cluster", "secret_file"])]
     pub(crate) ticket: Option<GivenTicket>,
+    #[command(flatten)]
+    pub(crate) sizes: SizeArgs,
     /// The seats' session grace period, if it is not the default.
     #[arg(skip)]
     pub(crate) session_grace: Option<Duration>,

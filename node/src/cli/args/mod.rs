@@ -18,6 +18,7 @@ mod check;
 pub(super) mod config;
 mod connection;
 pub(super) mod environment;
+mod limits;
 mod lock;
 mod node;
 mod operation;

@@ -7,6 +7,7 @@ use clap::builder::ArgPredicate;
 use clap::{Arg, ArgAction, Args, ValueEnum};
 use paxoskv::memory::MemoryStorage;
 
+use super::limits::LimitArgs;
 use super::parse::{GivenTicket, bytes, sizes, ticket, time};
 
 #[derive(Args, Debug)]
@@ -177,6 +178,8 @@ pub(crate) struct CommonArgs {
     #[arg(long, env = "PAXOSKV_AUTO_REPLACE", value_name = "TIME", value_parser = time,
           default_value_if("memory", "true", "10s"))]
     pub(crate) auto_replace: Option<Duration>,
+    #[command(flatten)]
+    pub(crate) limits: LimitArgs,
 }
 
 #[derive(Args, Debug)]

@@ -45,7 +45,7 @@ pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Res
     };
     operation::check(&operation)?;
     let input = operation::read_input(&operation, Dash::StandardInput).await?;
-    let deadline = Deadline::after(timeout);
+    let (size, deadline) = (input.size(), Deadline::after(timeout));
     let addresses = addresses(&connection);
     let node = deadline.limit(observer(&connection, &addresses)).await?;
     let unconnected = Cell::new(matches!(operation, Operation::Watch(_)));
@@ -60,7 +60,9 @@ pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Res
         () = track_first_connection(&node, &unconnected, &addresses) => Ok(()),
     };
     let done = match done {
-        Err(failure) if failure.exit == Exit::Unavailable => Err(explain(&node, failure, &addresses).await),
+        Err(failure) if failure.exit == Exit::Unavailable => {
+            Err(mention_size(explain(&node, failure, &addresses).await, size))
+        }
         done => done,
     };
     warn_of_other_size(&node, &connection).await;
@@ -68,6 +70,14 @@ pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Res
     let limit = if has_libp2p { LIBP2P_LEAVE_TIMEOUT } else { LEAVE_TIMEOUT };
     tokio::time::timeout(limit, node.leave()).await.ok();
     done.map(|()| Exit::Done)
+}
+
+/// A seat cannot refuse a value that exceeds its frames. It closes the link, so the call only times out.
+fn mention_size(mut failure: Failure, bytes: usize) -> Failure {
+    if bytes > Settings::default().max_value {
+        failure.message += &format!("; check that --max-value allows {bytes} bytes at every seat");
+    }
+    failure
 }
 
 /// A reconfigured cluster accepts clients that expect another size.
@@ -164,10 +174,11 @@ pub(crate) async fn observer_with(
     if let Some(file) = &connection.ca_file {
         builder = builder.ca_file(file);
     }
+    let mut settings = connection.sizes.for_client();
     if let Some(session_grace) = connection.session_grace {
-        let suspend_after = session_grace / 2;
-        builder = builder.settings(Settings { session_grace, suspend_after, ..Settings::default() });
+        settings = Settings { session_grace, suspend_after: session_grace / 2, ..settings };
     }
+    builder = builder.settings(settings);
     for address in addresses {
         #[cfg(feature = "libp2p")]
         if address.starts_with('/') {

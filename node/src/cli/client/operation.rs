@@ -40,6 +40,11 @@ pub(crate) struct Input {
 }
 
 impl Input {
+    /// The size of the encoded value in bytes, or 0 without one.
+    pub(crate) fn size(&self) -> usize {
+        self.value.as_ref().map_or(0, |value| value.cbor().len())
+    }
+
     fn value(self) -> Result<Value, Failure> {
         self.value.ok_or_else(|| Failure::error("missing value"))
     }

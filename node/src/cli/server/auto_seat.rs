@@ -170,6 +170,7 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
         secret_file: None,
         ca_file: args.common.tls.trusted(),
         ticket: None,
+        sizes: args.common.limits.sizes,
         session_grace: None,
     };
     let observer = oneshot::observer_with(&connection, secret.clone(), &args.join).await?;

@@ -140,6 +140,12 @@ fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
             return Err(Failure::new(Exit::Usage, message));
         }
     }
+    let limits = args.common.limits.settings()?;
+    if limits.max_links < args.cluster_size.into() {
+        let least = args.cluster_size;
+        let message = format!("--max-links must be at least {least}, for the other seats and one client");
+        return Err(Failure::new(Exit::Usage, message));
+    }
     // A holder must detect the loss of its session well before other nodes do.
     let suspend_after = if args.peers.is_empty() { session_grace / 2 } else { session_grace / 4 * 3 };
     let (auto_replace, keep_names_for) = (args.common.auto_replace, args.common.keep_names_for);
@@ -150,7 +156,7 @@ fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
         auto_replace,
         keep_names_for,
         first_seat_founds: args.is_joiner,
-        ..Settings::default()
+        ..limits
     };
     settings.heartbeat = settings.heartbeat.min(args.common.peer_timeout / HEARTBEATS);
     Ok(settings)

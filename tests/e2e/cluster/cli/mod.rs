@@ -7,6 +7,7 @@ mod limits;
 pub(crate) mod lock_ttl;
 mod locks;
 mod options;
+mod settings;
 mod shell;
 mod streams;
 pub(crate) mod swaps;
