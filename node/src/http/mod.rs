@@ -12,6 +12,7 @@
 //! | `POST` and `DELETE /v1/locks/{name}` | Acquire and release locks |
 //! | `POST`, `GET` and `DELETE /v1/elections/{name}` | Campaign, get the leader and resign |
 //! | `GET /v1/status`, `/healthz`, `/readyz`, `/metrics` | Status, health checks and metrics |
+//! | `GET /v1/check` | Problems of the cluster, and each seat's link and lag |
 //! | `GET /` | Web page |
 //! | `GET /openapi.json` | OpenAPI description |
 //!

@@ -1,5 +1,6 @@
 //! The request handlers, and the code that only they share.
 
+mod check;
 mod cut_off;
 mod erase_prefix;
 mod holders;
@@ -37,6 +38,7 @@ pub(super) fn api() -> Router<Served> {
         .route("/v1/locks/{*name}", post(locks::lock).delete(locks::unlock))
         .route("/v1/elections/{*name}", get(holders::leader).post(locks::campaign).delete(locks::resign))
         .route("/v1/status", get(status::status))
+        .route("/v1/check", get(check::check))
         .route("/healthz", get(status::health))
         .route("/readyz", get(status::ready))
         .route("/metrics", get(metrics::show))

@@ -84,7 +84,7 @@ impl Holder {
     fn may(&self, operation: &Operation, bucket: &str, name: &str, owns_session: bool) -> bool {
         let uses_session = self.write && (owns_session || self.scope.is_none());
         match operation.id() {
-            "status" | "metrics" => self.scope.is_none(),
+            "status" | "check" | "metrics" => self.scope.is_none(),
             "get" | "keys" | "watch" | "watchMany" | "watchSocket" | "sessions" => self.reads(bucket, name),
             "put" | "erase" | "erasePrefix" => self.write && self.reads(bucket, name),
             "locks" | "elections" | "leader" => self.reads("", name),

@@ -2,6 +2,7 @@
 
 mod access;
 mod basics;
+mod check;
 mod conditions;
 mod input;
 mod keep_alive;
