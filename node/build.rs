@@ -7,7 +7,8 @@ use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-const ENTRIES: [&str; 4] = ["www/index.html", "www/style.css", "www/icon.svg", "www/node_main.js"];
+const ENTRIES: [&str; 5] =
+    ["www/index.html", "www/style.css", "www/health.css", "www/icon.svg", "www/node_main.js"];
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=build.rs");

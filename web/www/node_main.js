@@ -1,6 +1,8 @@
-// The page with a node as its back end. It attaches the panels to the HTTP API of the node that serves it.
+// The page with a node as its back end. It shows the health, and attaches the playground to the node's HTTP API.
 
 import { $, setText } from "./dom.js";
+import { showHealth, showNoHealth } from "./health.js";
+import { Holders } from "./holders.js";
 import { Keys } from "./keys.js";
 import { LocksPanel } from "./locks_panel.js";
 import { NodeCluster, nextPoll } from "./node_cluster.js";
@@ -28,12 +30,19 @@ run();
 
 async function run() {
   await refresh();
-  if (!access.signal.aborted) attach();
-  while (!access.signal.aborted) {
-    const scope = { bucket: input("bucket").value.trim(), prefix: input("prefix").value };
-    await showSessions(cluster, scope);
-    await nextPoll();
-    await refresh();
+  if (access.signal.aborted) return;
+  new Holders(cluster, () => status.clusterSize > 0 && !status.quorum).follow(access.signal);
+  runPlayground();
+  for (await nextPoll(); !access.signal.aborted; await nextPoll()) await refresh();
+}
+
+/** The playground watches every key, so it starts only once it is opened. */
+async function runPlayground() {
+  const fold = /** @type {HTMLDetailsElement} */ ($("playground"));
+  if (!fold.open) await new Promise((resolve) => fold.addEventListener("toggle", resolve, { once: true }));
+  attach();
+  for (; !access.signal.aborted; await nextPoll()) {
+    if (fold.open) await showSessions(cluster, { bucket: input("bucket").value.trim(), prefix: input("prefix").value });
   }
 }
 
@@ -52,7 +61,9 @@ function attach() {
 
 async function refresh() {
   try {
-    const { cluster: name, cluster_size: clusterSize, quorum, seats } = await cluster.read("v1/status");
+    /** @type {import("./health.js").Check} */
+    const check = await cluster.read("v1/check");
+    const { cluster: name, cluster_size: clusterSize, quorum, seats } = check;
     const before = status;
     status = { clusterSize, quorum, seats };
     logChanges(before, status);
@@ -60,6 +71,7 @@ async function refresh() {
     document.title = `${name} – PaxosKV`;
     drawSeats(status, () => {}, [], "connected");
     draw("joined", status, advice(status));
+    showHealth(check, advice(status));
   } catch (error) {
     const { status: code, message } = Object(error);
     if (code === 401) askForPass(message);
@@ -78,6 +90,7 @@ function draw(state, known, text) {
   document.body.dataset.state = state;
   showQuorum(known);
   setText($("advice"), text);
+  if (typeof known === "string") showNoHealth(state === "failed" ? "problem" : "warning", known, text);
   for (const id of ["parliament", "seats"]) $(id)?.toggleAttribute("hidden", typeof known === "string");
 }
 
@@ -86,7 +99,7 @@ function advice({ seats, quorum, clusterSize }) {
   const needed = Math.floor(clusterSize / 2) + 1;
   const down = seats.slice(0, clusterSize).flatMap((seat) => (isUp(seat) ? [] : seat.seat));
   const remedy = down.length ? ` Check ${named(down)}.` : "";
-  if (!quorum) return `No quorum: requests fail until ${needed} of ${clusterSize} seats can vote.${remedy}`;
+  if (!quorum) return `Requests fail until ${needed} of ${clusterSize} seats can vote.${remedy}`;
   if (!down.length) return `All seats (voting members) are up. A quorum needs ${needed} of ${clusterSize}.`;
   const margin = clusterSize - down.length - needed;
   return `Degraded: ${margin ? `${margin + 1} more failures` : "one more failure"} would lose the quorum.${remedy}`;
@@ -105,6 +118,7 @@ function fillForms() {
   const { bucket = "", prefixes: [prefix = ""] = [] } = claims();
   input("bucket").value = bucket;
   input("prefix").value = prefix;
+  input("holders-prefix").value = prefix;
   // A first try on a real cluster must be harmless and reversible.
   input("erasable").checked = true;
   for (const id of ["key", "watch-key"]) input(id).value = `${prefix}hello`;

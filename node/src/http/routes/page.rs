@@ -31,7 +31,7 @@ fn file(name: &str) -> Option<&'static str> {
 fn index() -> Option<String> {
     let page = file("www/index.html")?
         .replace(r#"data-backend="tabs""#, r#"data-backend="node""#)
-        .replace(r#"<link rel="stylesheet" href="buzzer.css" />"#, "")
+        .replace("buzzer.css", "paxoskv-page/www/health.css")
         .replace("main.js", "page.js")
         .replace("style.css", "page.css")
         .replace("icon.svg", "paxoskv-page/www/icon.svg");

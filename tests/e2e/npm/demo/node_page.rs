@@ -18,6 +18,7 @@ in_all_browsers!(
 fn open(browser: &Browser, cluster: &Cluster, seat: u8) -> Tab {
     let tab = browser.open(&format!("http://{}/", cluster.address(seat)));
     tab.shows("#quorum[data-quorum=yes]", "quorum: 3 of 3");
+    unfold(&tab, "#playground");
     tab
 }
 
@@ -126,12 +127,16 @@ fn works_with_passes_under_a_sub_path(kind: Kind) {
     tab.shows("#pass-problem", "this pass has expired");
     enter(&["--for", "1h"]);
     tab.shows("#quorum", "quorum: 3 of 3");
+    unfold(&tab, "#playground");
     put(&tab, "config/a", "1");
     tab.shows(&cell("config/a", ".shown"), "1");
 
     tab.click("#forget-pass");
     enter(&["--read-only", "--prefix", "config/"]);
     tab.shows("#quorum", "limited pass");
+    tab.shows("#verdict-title", "limited pass");
+    tab.shows("#holders-note", "None held with this prefix.");
+    unfold(&tab, "#playground");
     tab.shows(&cell("config/a", ".shown"), "1");
     tab.shows("#problems:empty", "");
     tab.click("#put");
@@ -143,8 +148,8 @@ fn long_values_fit_and_the_status_follows_the_seats() {
     let (browser, mut cluster) = (Browser::start(Kind::Chromium), Cluster::up(&[]));
     cluster.run(1, &["put", &"k".repeat(300), &"v".repeat(5000)]).done();
     let tab = browser.open(&format!("http://{}/", cluster.address(1)));
-    tab.shows("#keys :is(th, td):nth-child(2):not([scope])", "vvv");
     unfold_all(&tab);
+    tab.shows("#keys :is(th, td):nth-child(2):not([scope])", "vvv");
     for width in [360, 900, 1280] {
         let screen = json!({ "width": width, "height": 800, "deviceScaleFactor": 1, "mobile": false });
         tab.devtools("Emulation.setDeviceMetricsOverride", screen);
