@@ -29,7 +29,7 @@ const ADVICE = {
   WriteOnce: "Use Set on a new key, or put one as mutable.",
   Unsupported: "Start or upgrade all nodes, and reload older tabs.",
   LeaseEnded: `The session or key to attach to has ended. Retry to use a new session of this ${SELF}.`,
-  TooLarge: "By default, keys are limited to 4 KiB and values to 1 MiB. Store large data elsewhere and put its address.",
+  TooLarge: "Keys are limited to 4 KiB and values to 1 MiB by default. Store large data elsewhere, and put its URL.",
   Closed: `This ${SELF} has left the cluster. Reload the page to join again.`,
   Storage: "This seat cannot vote until its store reopens. Free some disk space, then reload the page.",
   Refused:

@@ -128,7 +128,8 @@ fn of_limits(reported: Vec<paxoskv_core::Finding>) -> Vec<Finding> {
 
 /// The seats report mixed releases themselves, but not the last step of an upgrade.
 fn of_upgrade(upgrade: &Upgrade) -> Option<Finding> {
-    let detail = "the upgrade is not finished: `paxoskv upgrade --finish` enables the new features, and ends downgrades";
+    let detail = "the upgrade is not finished: `paxoskv upgrade --finish` enables the new features, \
+                  and ends downgrades";
     let is_due = !upgrade.is_finished && upgrade.seats.iter().all(|seat| seat.is_upgraded);
     is_due.then(|| Finding::new("releases", Level::Warning, detail))
 }
