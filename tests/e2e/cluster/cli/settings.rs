@@ -13,7 +13,8 @@ fn put(cluster: &Cluster, seat: u8, key: &str, value: &str, options: &[&str]) ->
 
 #[test]
 fn large_values_pass_through_cli_http_links_and_backups() {
-    let (mut cluster, value) = (Cluster::new(&[]), "v".repeat(LARGE));
+    // An unoptimised node on a busy machine can be silent for seconds while it converts such a value.
+    let (mut cluster, value) = (Cluster::new(&["--peer-timeout", "30s"]), "v".repeat(LARGE));
     let raised = [1, 2, 3].map(|seat| cluster.arguments(seat).with("--max-value", "6MiB"));
     for arguments in &raised {
         cluster.start_by(arguments);
