@@ -48,10 +48,12 @@ fn describe(store: &Store<'_>) -> String {
 
 /// `quota` is the cluster's.
 pub(super) fn find(seats: &[Store<'_>], used: u64, quota: u64, findings: &mut Vec<Finding>) {
+    // A seat that is down counts with its highest quota, which says nothing about the space that it has now.
+    let largest = seats.iter().filter(|store| store.is_up).map(|store| store.quota).max().unwrap_or(0);
     let severity_of = |bytes: u64, store: &Store<'_>| {
         if is_nearly_full(bytes, used) {
             Severity::Problem
-        } else if is_capped(store) || seats.iter().any(|other| other.quota / UNEVEN >= bytes) {
+        } else if is_capped(store) || largest / UNEVEN >= bytes {
             Severity::Warning
         } else {
             Severity::Background
@@ -85,4 +87,23 @@ pub(super) fn of_spare(spare: &Store<'_>, used: u64) -> Option<Finding> {
             format!("the node that waits for {} would limit the store {}", spare.seat, describe(spare));
         Finding::new(TOPIC, Severity::Problem, None, text)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::Seat;
+
+    #[test]
+    fn only_a_seat_that_is_up_makes_quotas_uneven() {
+        const GIB: u64 = 1 << 30;
+        for (is_up, expected) in [(true, Severity::Warning), (false, Severity::Background)] {
+            let stores = [(1, GIB, true), (2, GIB, true), (3, 4 * GIB, is_up)].map(|(seat, quota, is_up)| {
+                Store { seat: Seat::new(seat).unwrap(), quota, highest: 4 * GIB, is_up, limits: None }
+            });
+            let mut findings = Vec::new();
+            find(&stores, 0, GIB, &mut findings);
+            assert_eq!(findings.iter().map(|finding| finding.severity).collect::<Vec<_>>(), [expected]);
+        }
+    }
 }
