@@ -172,6 +172,13 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Like [`text`](Self::text), for input that is known to be UTF-8.
+    #[inline]
+    pub(crate) fn text_bytes(&mut self) -> Option<&'a [u8]> {
+        let len = self.length(3)?;
+        self.take(len).ok()
+    }
+
     /// Reads the contents of a byte string whose head has been read. If `len` is `None`, its chunks are concatenated.
     ///
     /// # Errors

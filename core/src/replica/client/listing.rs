@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::codec::Reader;
-use crate::replica::registers::Records;
+use crate::replica::registers::{Records, Selection};
 use crate::replica::runtime::{Page, Slot};
 use crate::types::{Bucket, Entry, Generation, Key, KeyId};
 use crate::wire::{Cutoff, Listed, Outcome};
@@ -15,8 +15,8 @@ pub(super) const MAX_PAGE_KEYS: usize = 1_000;
 /// The maximum number of keys that a request visits in one cycle.
 pub(super) const MAX_VISITS: usize = 8_192;
 
-/// A listing seeks ahead after this many keys without its prefix. A seek costs about as much as visiting them.
-const SEEK_AFTER: usize = 512;
+/// Skipping this many keys costs about as much as visiting one.
+const SKIPS_PER_VISIT: usize = 8;
 
 /// The progress of one page of a listing.
 #[derive(Clone)]
@@ -75,22 +75,21 @@ pub(super) fn list(
     let first = after.take();
     let first = first.as_ref().map_or(&[][..], Key::cbor);
     let start = range.as_ref().map_or(first, |range| first.max(range.start().cbor()));
-    for (id, slot) in candidates(records, bucket, prefix, start) {
-        if range.as_ref().is_some_and(|range| id.key() > range.end().cbor()) {
-            break;
-        }
-        *visits += 1;
-        if id.key() != first
-            && has_prefix(id.key(), prefix)
-            && !cutoff.is_some_and(|cutoff| records.additions.is_after(slot, cutoff))
-            && let Some((entry, generation)) = known_entry(records, slot)
-        {
-            if items.len() == MAX_PAGE_KEYS || !page.add(id.key(), Some(entry)) {
-                return Some(true);
+    for group in candidates(records, bucket, prefix, start, range.as_ref().map(|range| range.end().cbor())) {
+        *visits += group.keys.len() + group.skipped / SKIPS_PER_VISIT;
+        for (id, slot) in group.keys {
+            if id.key() != first
+                && !cutoff.is_some_and(|cutoff| records.additions.is_after(slot, cutoff))
+                && let Some((entry, generation)) = known_entry(records, slot)
+            {
+                if items.len() == MAX_PAGE_KEYS || !page.add(id.key(), Some(entry)) {
+                    return Some(true);
+                }
+                items.push(Listed { key: id.to_key(), generation, entry: entry.clone() });
             }
-            items.push(Listed { key: id.to_key(), generation, entry: entry.clone() });
-        } else if *visits >= MAX_VISITS {
-            *after = Some(id.to_key());
+        }
+        if let Some(bound) = group.bound.filter(|_| *visits >= MAX_VISITS) {
+            *after = Some(bound.to_key());
             return None;
         }
     }
@@ -99,29 +98,33 @@ pub(super) fn list(
 
 /// Whether an encoded key is a string that starts with `prefix`. The empty prefix matches keys of any type.
 pub(super) fn has_prefix(key: &[u8], prefix: &str) -> bool {
-    prefix.is_empty() || Reader::new(key).text().is_ok_and(|text| text.starts_with(prefix))
+    let prefix = prefix.as_bytes();
+    // Most other keys differ in their first byte, which saves a call to `memcmp`.
+    let matches = |text: &[u8]| text.first() == prefix.first() && text.starts_with(prefix);
+    prefix.is_empty() || Reader::new(key).text_bytes().is_some_and(matches)
 }
 
-/// The bucket's keys from `first` onwards. Skips long runs without the prefix, because a scan would pause the seat.
+/// The bucket's keys from `first` to `last` that have the prefix, in groups. The last group has no bound.
+///
+/// Groups that cannot have such a key are skipped, because a scan would pause the seat.
 fn candidates<'a>(
     records: &'a Records,
     bucket: &Bucket,
     prefix: &str,
     first: &[u8],
-) -> impl Iterator<Item = (&'a KeyId, Slot)> {
-    let seek = move |key: Vec<u8>| records.keys_from(KeyId::of(bucket, &Key::from_canonical(key)));
-    let (mut keys, mut misses) = (seek(first.to_vec()), 0);
+    last: Option<&[u8]>,
+) -> impl Iterator<Item = Selection<'a>> {
+    let is_in_range = move |id: &KeyId| id.is_in(bucket.name()) && last.is_none_or(|last| id.key() <= last);
+    let mut next = Some(KeyId::join(bucket.name(), first));
     std::iter::from_fn(move || {
-        let (id, slot) = keys.next().filter(|(id, _)| id.is_in(bucket.name()))?;
-        misses += usize::from(!has_prefix(id.key(), prefix));
-        if misses == SEEK_AFTER {
-            (keys, misses) = (seek(next_possible_match(id.key(), prefix)), 0);
-        }
-        Some((id, slot))
+        let mut group = records.select(&next.take()?, |id| has_prefix(id.key(), prefix) && is_in_range(id));
+        group.bound = group.bound.filter(|bound| is_in_range(bound));
+        next = group.bound.map(|bound| KeyId::join(bucket.name(), &next_possible_match(bound.key(), prefix)));
+        Some(group)
     })
 }
 
-/// Bytes that sort after `key`, which lacks the prefix, but not after the next key that has it.
+/// Bytes that sort after `key`, but not after the next key that has the prefix.
 ///
 /// Encoded keys sort by type, and strings then by length, so the matches form one run for each length.
 fn next_possible_match(key: &[u8], prefix: &str) -> Vec<u8> {
@@ -129,6 +132,7 @@ fn next_possible_match(key: &[u8], prefix: &str) -> Vec<u8> {
     // Neither a key nor UTF-8 can start with this.
     const END: &[u8] = &[0xff];
     let parts: [&[u8]; 2] = match Reader::new(key).text() {
+        _ if has_prefix(key, prefix) => [key, &[0]],
         Ok(text) => [&key[..key.len() - text.len()], if text < prefix { prefix.as_bytes() } else { END }],
         Err(_) => [&[], if key < EMPTY_TEXT { EMPTY_TEXT } else { END }],
     };
@@ -154,10 +158,17 @@ mod tests {
             records.iter().map(|(_, record)| record.id()).filter(|id| id.is_in("")).collect();
         for prefix in ["", "!", "0", "25", "4999", "777  ", "9", "é"] {
             let matches = |id: &&KeyId| has_prefix(id.key(), prefix);
-            let visited = candidates(&records, &bucket, prefix, &[]).map(|(id, _)| id);
-            let (found, others): (Vec<_>, Vec<_>) = visited.partition(matches);
-            assert!(found.into_iter().eq(all.iter().copied().filter(matches)), "{prefix}");
-            assert!(others.len() <= 8 * SEEK_AFTER, "{prefix}: {}", others.len());
+            let groups: Vec<_> = candidates(&records, &bucket, prefix, &[], None).collect();
+            let found = groups.iter().flat_map(|group| &group.keys).map(|(id, _)| *id);
+            assert!(found.eq(all.iter().copied().filter(matches)), "{prefix}");
+            let skipped: usize = groups.iter().map(|group| group.skipped).sum();
+            assert!(skipped <= all.len() / 5, "{prefix}: {skipped}");
+        }
+        for (first, last) in [(0, 0), (100, 101), (300, 7_000), (19_000, 19_999)] {
+            let groups = candidates(&records, &bucket, "", all[first].key(), Some(all[last].key()));
+            assert!(
+                groups.flat_map(|group| group.keys).map(|(id, _)| id).eq(all[first..=last].iter().copied())
+            );
         }
     }
 }

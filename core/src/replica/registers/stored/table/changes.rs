@@ -36,7 +36,7 @@ impl Changes {
 
     /// The keys whose latest change is after `number`.
     pub(super) fn after(&self, number: u64, change_of: impl Fn(Slot) -> u64) -> impl Iterator<Item = Slot> {
-        let groups = self.groups.from(number);
+        let groups = self.groups.from(number).map(|(_, group)| group);
         groups
             .flat_map(move |group| &group[group.partition_point(|slot| change_of(*slot) <= number)..])
             .copied()
@@ -55,7 +55,7 @@ mod tests {
             changes.remove(std::mem::replace(&mut numbers[at], number), Slot::new(at));
             changes.push(number, Slot::new(at));
         }
-        assert!(changes.groups.from(0).map(Vec::capacity).sum::<usize>() < 2 * numbers.len());
+        assert!(changes.groups.from(0).map(|(_, group)| group.capacity()).sum::<usize>() < 2 * numbers.len());
         let change_of = |slot: Slot| numbers[slot.place()];
         let mut sorted = numbers;
         sorted.sort_unstable();

@@ -51,8 +51,8 @@ impl<K: Ord + Clone> Groups<K> {
         }
     }
 
-    /// The group that covers `key`, and all later ones.
-    pub(super) fn from(&self, key: K) -> impl Iterator<Item = &Vec<Slot>> {
-        self.bounded.range(key..).map(|(_, group)| group).chain([&self.last])
+    /// The group that covers `key`, and all later ones, with their bounds.
+    pub(super) fn from(&self, key: K) -> impl Iterator<Item = (Option<&K>, &Vec<Slot>)> {
+        self.bounded.range(key..).map(|(bound, group)| (Some(bound), group)).chain([(None, &self.last)])
     }
 }

@@ -50,6 +50,7 @@ pub(crate) use cut::Cut;
 use held::Held;
 pub(crate) use journal::{Journal, KEYS_PER_BATCH};
 use leases::Leases;
+pub(crate) use order::Selection;
 use records::Dirty;
 pub(crate) use records::{KeyRecord, Records};
 

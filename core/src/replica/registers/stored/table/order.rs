@@ -1,7 +1,7 @@
 //! The keys in listing order.
 //!
 //! Puts are far more frequent than listings. So a new key is only appended to its group, which reads no other record,
-//! and a listing sorts each group as it reaches it.
+//! and a listing sorts the keys that it wants from each group.
 
 use super::groups::Groups;
 use crate::replica::runtime::Slot;
@@ -22,6 +22,22 @@ fn with_keys<'a>(group: &[Slot], id_of: &dyn Fn(Slot) -> Option<&'a KeyId>) -> V
 
 fn by_key(one: &Keyed<'_>, other: &Keyed<'_>) -> std::cmp::Ordering {
     one.0.cmp(other.0)
+}
+
+fn sorted<'a>(group: &[Slot], id_of: &dyn Fn(Slot) -> Option<&'a KeyId>) -> Vec<Keyed<'a>> {
+    let mut keys = with_keys(group, id_of);
+    sort_by(&mut keys, by_key);
+    keys
+}
+
+/// The wanted keys of one group.
+pub(crate) struct Selection<'a> {
+    /// In listing order.
+    pub(crate) keys: Vec<Keyed<'a>>,
+    /// The number of the group's other keys.
+    pub(crate) skipped: usize,
+    /// The keys of later groups sort after this one, which need not exist. `None` in the last group.
+    pub(crate) bound: Option<&'a KeyId>,
 }
 
 impl Order {
@@ -57,10 +73,18 @@ impl Order {
         first: KeyId,
         id_of: impl Fn(Slot) -> Option<&'a KeyId>,
     ) -> impl Iterator<Item = Keyed<'a>> {
-        self.0.from(first.clone()).flat_map(move |group| {
-            let mut keys = with_keys(group, &|slot| id_of(slot).filter(|id| **id >= first));
-            sort_by(&mut keys, by_key);
-            keys
-        })
+        let groups = self.0.from(first.clone());
+        groups.flat_map(move |(_, group)| sorted(group, &|slot| id_of(slot).filter(|id| **id >= first)))
+    }
+
+    /// Searches the group that covers `key`. Only the slots for which `wanted` returns a key are sorted.
+    pub(super) fn select<'a>(
+        &'a self,
+        key: KeyId,
+        wanted: &dyn Fn(Slot) -> Option<&'a KeyId>,
+    ) -> Selection<'a> {
+        let (bound, group) = self.0.from(key).next().map_or((None, &[][..]), |(bound, group)| (bound, group));
+        let keys = sorted(group, wanted);
+        Selection { skipped: group.len() - keys.len(), keys, bound }
     }
 }

@@ -6,7 +6,7 @@ use super::cut::Cut;
 use super::held::Held;
 use super::index::Index;
 use super::marks::Marks;
-use super::order::Order;
+use super::order::{Order, Selection};
 use super::slab::Slab;
 use crate::codec::encode;
 use crate::paxos::Acceptor;
@@ -332,6 +332,11 @@ impl Records {
     /// The keys from `first` onwards, in listing order.
     pub(crate) fn keys_from(&self, first: KeyId) -> impl Iterator<Item = (&KeyId, Slot)> {
         self.order.from(first, |slot| self.id(slot))
+    }
+
+    /// The wanted keys from `first` onwards, up to the end of its group.
+    pub(crate) fn select(&self, first: &KeyId, is_wanted: impl Fn(&KeyId) -> bool) -> Selection<'_> {
+        self.order.select(first.clone(), &|slot| self.id(slot).filter(|id| is_wanted(id) && *id >= first))
     }
 
     pub(crate) fn len(&self) -> usize {
