@@ -27,7 +27,13 @@ pub(crate) fn canonical(bytes: &[u8]) -> Result<Vec<u8>, Malformed> {
 /// Whether the bytes are one data item in deterministic encoding.
 pub(crate) fn is_canonical(bytes: &[u8]) -> bool {
     // In browsers, less code matters more than fewer allocations.
-    cfg!(not(target_family = "wasm")) && is_plain(bytes) || canonical(bytes).is_ok_and(|same| same == bytes)
+    cfg!(not(target_family = "wasm")) && is_plain(bytes) || survives_encoding(bytes)
+}
+
+/// Kept out of line, so that the common case needs no stack frame.
+#[cold]
+fn survives_encoding(bytes: &[u8]) -> bool {
+    canonical(bytes).is_ok_and(|same| same == bytes)
 }
 
 /// Recognises most keys without re-encoding them: a canonical string or integer, or an array of these.

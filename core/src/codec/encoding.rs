@@ -121,8 +121,8 @@ impl<T: Wire> Wire for Vec<T> {
     }
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
         let len = r.array()?;
-        // The declared length is untrusted. A first push would reserve four, and most entries have one lease.
-        let mut items = Vec::with_capacity(len.min(4));
+        // The declared length is untrusted, so only this much is reserved before the items have been read.
+        let mut items = Vec::with_capacity(len.min(64));
         for _ in 0..len {
             items.push(T::read(r)?);
         }

@@ -139,10 +139,7 @@ pub(super) fn write_number(output: &mut Vec<u8>, major: u8, number: u64) {
     let [.., a, b, c, d] = number.to_be_bytes();
     // Copies of a fixed length need no call.
     match number {
-        ..0x100 => {
-            output.push(major | 24);
-            output.push(d);
-        }
+        ..0x100 => output.extend_from_slice(&[major | 24, d]),
         0x100..0x1_0000 => output.extend_from_slice(&[major | 25, c, d]),
         0x1_0000..0x1_0000_0000 => output.extend_from_slice(&[major | 26, a, b, c, d]),
         _ => {

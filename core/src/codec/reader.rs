@@ -131,6 +131,14 @@ impl<'a> Reader<'a> {
     /// Returns [`Malformed`] if the next item is anything else.
     #[inline]
     pub fn array_of(&mut self, len: usize) -> Result<(), Malformed> {
+        // Callers pass a constant, so the usual head is a single comparison.
+        if cfg!(not(target_family = "wasm"))
+            && len < 24
+            && len < self.rest.len()
+            && self.eat(0x80 | len as u8)
+        {
+            return Ok(());
+        }
         if self.array()? == len { Ok(()) } else { Err(self.malformed("an array of a different length")) }
     }
 

@@ -317,14 +317,13 @@ impl fmt::Debug for KeyId {
 
 impl Wire for KeyId {
     fn write(&self, w: &mut Writer) {
-        let (bucket, key) = self.parts();
-        if cfg!(not(target_family = "wasm")) && bucket.is_empty() && key.len() < 24 {
-            w.raw(&[0x82, 0x60, 0x40 | key.len() as u8]); // The same three heads as below, in one step.
-            return w.raw(key);
+        match self.bytes() {
+            [0, key @ ..] if cfg!(not(target_family = "wasm")) && key.len() < 24 => {
+                w.raw(&[0x82, 0x60, 0x40 | key.len() as u8]); // The three heads of a short key in the default bucket.
+                w.raw(key);
+            }
+            _ => write_parts(self.parts(), w),
         }
-        w.array(2);
-        w.utf8(bucket);
-        w.bytes(key);
     }
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
         r.array_of(2)?;
@@ -335,6 +334,14 @@ impl Wire for KeyId {
         let bucket = read_bucket(r)?;
         Ok(Self::join(bucket, read_key(r)?))
     }
+}
+
+/// Kept out of line, so that a short key in the default bucket saves and restores fewer registers.
+#[cfg_attr(not(target_family = "wasm"), inline(never))]
+fn write_parts((bucket, key): (&[u8], &[u8]), w: &mut Writer) {
+    w.array(2);
+    w.utf8(bucket);
+    w.bytes(key);
 }
 
 /// A write-once register: one generation of one key, decided by one instance of Paxos.

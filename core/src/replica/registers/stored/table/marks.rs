@@ -10,10 +10,19 @@ pub(super) struct Marks(Vec<u64>);
 impl Marks {
     pub(super) fn set(&mut self, slot: Slot, is_marked: bool) {
         let (word, bit) = (slot.place() / BITS, slot.place() % BITS);
-        while self.0.len() <= word {
+        match self.0.get_mut(word) {
+            Some(bits) => *bits = *bits & !(1 << bit) | u64::from(is_marked) << bit,
+            None if is_marked => self.grow(word, 1 << bit),
+            None => {}
+        }
+    }
+
+    #[cold]
+    fn grow(&mut self, word: usize, bits: u64) {
+        while self.0.len() < word {
             self.0.push(0);
         }
-        self.0[word] = self.0[word] & !(1 << bit) | u64::from(is_marked) << bit;
+        self.0.push(bits);
     }
 
     pub(super) fn contains(&self, slot: Slot) -> bool {
