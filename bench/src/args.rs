@@ -1,16 +1,16 @@
 //! The command line.
 
 use std::ffi::OsString;
-use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
-use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::load::Work;
+use crate::part::Part;
 use crate::parts::{Errand, Rounds};
 use crate::systems::Name;
 
@@ -20,9 +20,9 @@ use crate::systems::Name;
     name = "cargo xtask bench",
     max_term_width = 100,
     after_help = "\
-Without a command, this measures all --parts, saves their results in target/bench, and generates \
-docs/benchmarks.md. That takes about half an hour. `soak`, `names` and `revisions` check for leaks. Missing systems \
-are installed with apt-get.\n\n\
+Without a command, this measures all --parts, saves their results in bench/results, and generates \
+docs/benchmarks.md. That takes about an hour and a half. The other benchmarks only print their results; `soak`, \
+`names` and `revisions` check for leaks. Missing systems are installed with apt-get.\n\n\
 `cargo xtask bench browser` measures tabs of real headless browsers, and `cargo xtask bench instances` \
 compares `paxoskv/node` with redlock."
 )]
@@ -37,21 +37,19 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Generate docs/benchmarks.md from the saved results, without measuring
     Page,
-    /// Browsers in a room over WebRTC; replaces only that section of docs/benchmarks.md; needs root
-    Devices,
     /// Puts, locks and memory during a backup, a restart, a replacement and a compaction
     Maintenance {
-        /// Number of keys; without it, 300,000 and 3 million, which replaces that section of docs/benchmarks.md
+        /// Number of keys [default: 300,000 and 3 million]
         #[arg(value_parser = clap::value_parser!(u64).range(30_000..))]
         keys: Option<u64>,
     },
     /// Memory and disk use with many short-lived clients, and one seat down for half of the run
     Clients {
-        /// Number of clients; without it, 200,000, which replaces that section of docs/benchmarks.md
-        #[arg(value_parser = clap::value_parser!(u64).range(1000..))]
-        clients: Option<u64>,
+        /// Number of clients
+        #[arg(default_value_t = 200_000, value_parser = clap::value_parser!(u64).range(1000..))]
+        clients: u64,
         /// What each client does
-        #[arg(long, value_enum, default_value = "mixed", requires = "clients")]
+        #[arg(long, value_enum, default_value = "mixed")]
         errand: Errand,
     },
     /// Measure one part of the page in this process
@@ -75,41 +73,6 @@ pub(crate) enum Command {
     #[cfg(feature = "others")]
     #[command(hide = true)]
     Hold { system: Name, key: String, addresses: Vec<String> },
-}
-
-/// A part of the page, which is measured and saved as a whole.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Part {
-    /// Puts, swaps and gets beside etcd, ZooKeeper and Redis
-    Servers,
-    /// Separate observers against a shared one
-    Connections,
-    /// Listings of a prefix, beside etcd
-    Listings,
-    /// CPU and memory for 1,000 clients with a key and a watch, beside etcd
-    Connected,
-    /// Memory per key, and HTTP against the native protocol
-    Large,
-    /// In one process, beside openraft and OmniPaxos
-    Libraries,
-    /// A frozen server, beside etcd and ZooKeeper
-    Stall,
-    /// Every fault with every kind of client; needs root
-    Faults,
-    /// Several regions with injected delay; needs root
-    Regions,
-    /// Lock failover
-    Failover,
-    /// Busy keys, locks and watches, beside etcd and ZooKeeper
-    Contention,
-    /// 10,000 sessions with a TTL
-    Sessions,
-}
-
-impl fmt::Display for Part {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.to_possible_value().ok_or(fmt::Error)?.get_name())
-    }
 }
 
 /// Benchmarks of mutable keys and sessions.
@@ -148,7 +111,6 @@ impl Cli {
         let unused: &[&str] = match cli.command {
             None | Some(Command::Part { .. }) => &[],
             Some(Command::Mutable(Mutable::Contention { .. })) => &["stored", "parts"],
-            Some(Command::Devices) => &["parts", "warm_up", "seconds", "stored"],
             Some(_) => &["parts", "warm_up", "seconds", "rounds", "stored"],
         };
         match unused.iter().find(|option| matches.value_source(option) == Some(ValueSource::CommandLine)) {
@@ -163,7 +125,7 @@ impl Cli {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Options {
-    /// Length of each turn [default: 5 for the page, otherwise 1]
+    /// Length of each turn [default: as in the page's method, otherwise 1]
     #[arg(long, global = true, value_name = "S", value_parser = seconds)]
     seconds: Option<Duration>,
     /// Number of turns per system and workload
@@ -211,16 +173,15 @@ mod tests {
         let parses = |line: &str| Cli::checked(line.split(' ').map(OsString::from)).is_ok();
         assert!(parses("x contention --seconds 2 --only ws,etcd") && parses("x sessions 4 --duration 2"));
         assert!(!parses("x contention --stored 2000") && !parses("x --only etcd sessions"));
-        assert!(parses("x devices --rounds 6") && !parses("x devices --seconds 2"));
         assert!(parses("x --parts stall,faults") && !parses("x soak --parts stall"));
         assert!(!parses("x --parts stall --only ws") && !parses("x sessions --warm-up 1"));
     }
 
     #[test]
     fn accepts_options_before_and_after_the_command() {
-        for line in ["x devices --rounds 2", "x --rounds 2 devices"] {
+        for line in ["x page --rounds 2", "x --rounds 2 page"] {
             let cli = Cli::try_parse_from(line.split(' ')).unwrap();
-            assert_eq!((cli.command, cli.options.rounds), (Some(Command::Devices), 2));
+            assert_eq!((cli.command, cli.options.rounds), (Some(Command::Page), 2));
         }
     }
 }

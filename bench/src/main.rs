@@ -1,9 +1,11 @@
 //! Benchmarks of PaxosKV and other systems: see `cargo xtask bench --help`. `suite` is the default run. It calls
-//! `parts`, which put `load` on `systems`, and passes the results to `report`.
+//! `parts`, which put `load` on `systems`, and saves a `record` of each, from which `report` generates the page.
 
 mod args;
 mod load;
+mod part;
 mod parts;
+mod record;
 mod report;
 mod results;
 mod servers;
@@ -58,25 +60,15 @@ async fn run(cli: Cli) -> Result<()> {
             report::print_section(&section, Usage::read()?.others_since(&before))
         }
         Some(Command::Maintenance { keys }) => {
-            let (site, before, mut impacts) = (site()?, Usage::read()?, Vec::new());
-            for keys in keys.map_or(vec![300_000, 3_000_000], |keys| vec![keys]) {
-                impacts.extend(parts::maintenance(&site, keys).await?);
-            }
-            publish_if(keys.is_none(), &ageing::maintenance(&impacts), &before)
+            let (site, before) = (site()?, Usage::read()?);
+            let impacts =
+                parts::maintenance(&site, &keys.map_or(parts::STORE_SIZES.into(), |keys| vec![keys])).await?;
+            report::print_section(&ageing::maintenance(&impacts), Usage::read()?.others_since(&before))
         }
         Some(Command::Clients { clients, errand }) => {
             let (site, before) = (site()?, Usage::read()?);
-            let (stages, remains) = parts::clients(&site, clients.unwrap_or(200_000), errand).await?;
-            publish_if(
-                clients.is_none() && errand == parts::Errand::Mixed,
-                &ageing::clients(&stages, remains),
-                &before,
-            )
-        }
-        Some(Command::Devices) => {
-            let (program, rounds) = (cli.options.program.as_deref(), cli.options.rounds.into());
-            let relay = if program.is_some() { "the relay of `--program`" } else { "an unoptimised relay" };
-            report::write_devices(&parts::devices(program, rounds)?, relay, rounds)
+            let churn = parts::clients(&site, clients, errand).await?;
+            report::print_section(&ageing::clients(&churn), Usage::read()?.others_since(&before))
         }
         Some(Command::Page) => report::write_page(),
         Some(Command::Part { part, directory }) => suite::run_part(part, &directory, &cli.options).await,
@@ -103,15 +95,6 @@ fn site(options: &Options) -> Result<Site> {
         target().join("measure/paxoskv")
     };
     Site::new(program, &target().join("bench"))
-}
-
-/// Prints a section, and puts it on the page if it was measured at the page's size.
-fn publish_if(is_standard: bool, section: &Section, before: &Usage) -> Result<()> {
-    let others = Usage::read()?.others_since(before);
-    if is_standard {
-        report::write_section(section, others)?;
-    }
-    report::print_section(section, others)
 }
 
 async fn measure_section(site: &Site, part: Mutable, options: &Options) -> Result<Section> {

@@ -1,6 +1,6 @@
 //! Results by workload, system and round.
 
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
 
 use crate::load::{Figures, Workload};
 use crate::systems::Name;
@@ -9,12 +9,20 @@ use crate::systems::Name;
 const STALL: f64 = 400.0;
 
 /// The figures of all systems and workloads.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Results {
-    /// One entry a round; none where the system failed in that round.
-    turns: BTreeMap<(Workload, Name), Vec<Option<Figures>>>,
+    series: Vec<Series>,
     /// Errors and pauses.
     pub(crate) faults: Vec<String>,
+}
+
+/// One system's turns with one workload.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Series {
+    workload: Workload,
+    name: Name,
+    /// One entry a round; none where the system failed in that round.
+    rounds: Vec<Option<Figures>>,
 }
 
 /// The minimum, median and maximum of several rounds.
@@ -68,28 +76,28 @@ impl Results {
             }
             Ok(_) => None,
         };
-        self.turns.entry((workload, name)).or_default().push(figures.ok());
+        match self.series.iter_mut().find(|series| (series.workload, series.name) == (workload, name)) {
+            Some(series) => series.rounds.push(figures.ok()),
+            None => self.series.push(Series { workload, name, rounds: vec![figures.ok()] }),
+        }
         self.faults.push(format!("{}, {workload}: {}", name.title(), fault?));
         self.faults.last()
     }
 
     pub(crate) fn extend(&mut self, other: Self) {
-        self.turns.extend(other.turns);
+        self.series.extend(other.series);
         self.faults.extend(other.faults);
     }
 
     fn rounds(&self, workload: Workload, name: Name) -> &[Option<Figures>] {
-        self.turns.get(&(workload, name)).map_or(&[], Vec::as_slice)
+        let series = self.series.iter().find(|series| (series.workload, series.name) == (workload, name));
+        series.map_or(&[], |series| &series.rounds)
     }
 
     /// The systems that were measured with one of these workloads, in the order of their names.
     pub(crate) fn names(&self, workloads: &[Workload]) -> Vec<Name> {
-        let mut names: Vec<Name> = self
-            .turns
-            .keys()
-            .filter(|(workload, _)| workloads.contains(workload))
-            .map(|(_, name)| *name)
-            .collect();
+        let measured = self.series.iter().filter(|series| workloads.contains(&series.workload));
+        let mut names: Vec<Name> = measured.map(|series| series.name).collect();
         names.sort_unstable();
         names.dedup();
         names

@@ -9,47 +9,50 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 use tokio::time::timeout;
-use xtask::tools::{IP, NFT, NODE, REDIS, ZOOKEEPER};
+use xtask::tools::{BROWSERS, IP, NFT, NODE, OPENSSL, REDIS, ZOOKEEPER, etcd, setup};
 
-use crate::args::{Options, Part};
+use crate::args::Options;
 use crate::load::Work;
-use crate::parts::{self, CONTENDERS, Rounds, comparison};
-use crate::report::{self, Record, mutable, published};
+use crate::part::Part;
+use crate::parts::{self, CONTENDERS, Errand, Rounds, STORE_SIZES, comparison};
+use crate::record::Measured;
+use crate::report;
 use crate::servers::{Site, Usage, tied};
 use crate::systems::Name;
 
-/// The default of `--seconds` in this run.
-const TURN: Duration = Duration::from_secs(5);
-
-/// Measures the selected parts, and writes the page if every part has results.
+/// Measures the selected parts, and writes the page.
 pub(crate) async fn run(site: &Site, options: &Options) -> Result<()> {
-    let rounds = options.rounds_or(TURN);
-    // Parts in a network namespace cannot install anything. A system that is still missing fails only its own rows.
-    let installed = [
-        xtask::tools::setup::tools(&[ZOOKEEPER, REDIS, IP, NFT, NODE]),
-        xtask::tools::etcd::install().map(drop),
-    ];
-    for error in installed.into_iter().filter_map(Result::err) {
-        eprintln!("warning: {error}");
-    }
     let parts = if options.parts.is_empty() { Part::value_variants() } else { &options.parts };
+    install(parts);
     let (start, mut failed) = (Instant::now(), Vec::new());
-    for part in parts {
+    for part in parts.iter().copied() {
         eprintln!("\n== {part}, after {} s", start.elapsed().as_secs());
-        if let Err(error) = supervise(site, *part, rounds, options.stored).await {
+        if let Err(error) = supervise(site, part, rounds_of(part, options), options.stored).await {
             eprintln!("FAILED: {error:#}");
-            Record { faults: vec![format!("{error:#}")], ..Record::default() }.save(*part)?;
+            let failure = Measured::Failed(format!("{error:#}"));
+            report::record(part, failure, rounds_of(part, options), 0.0)?.save(part)?;
             failed.push(part.to_string());
         }
     }
     eprintln!("\n== finished after {} s", start.elapsed().as_secs());
-    if Part::value_variants().iter().all(|part| Record::load(*part).is_ok()) {
-        report::write_page()?;
-    } else {
-        eprintln!("the page is unchanged, because some parts have no saved results");
-    }
+    report::write_page()?;
     ensure!(failed.is_empty(), "some parts failed; repeat them with --parts {}", failed.join(","));
     Ok(())
+}
+
+/// Parts in a network namespace cannot install anything. A system that is still missing fails only its own rows.
+fn install(parts: &[Part]) {
+    let mut installed = vec![setup::tools(&[ZOOKEEPER, REDIS, IP, NFT, NODE]), etcd::install().map(drop)];
+    if parts.iter().any(|part| part.needs_browsers()) {
+        installed.extend([setup::tools(BROWSERS), setup::tools(&[OPENSSL]), xtask::package::build()]);
+    }
+    for error in installed.into_iter().filter_map(Result::err) {
+        eprintln!("warning: {error}");
+    }
+}
+
+fn rounds_of(part: Part, options: &Options) -> Rounds {
+    options.rounds_or(part.turn().unwrap_or(Duration::from_secs(1)))
 }
 
 async fn supervise(site: &Site, part: Part, rounds: Rounds, stored: u64) -> Result<()> {
@@ -88,7 +91,17 @@ fn time_limit(part: Part, rounds: Rounds, stored: u64) -> Duration {
         Part::Regions => (8, 240),
         Part::Stall => (8, 90),
         Part::Faults => (12, 360 * rounds.count as u64),
-        Part::Connected => (6, 180),
+        Part::Connected => (6, 240),
+        Part::HandOvers => (10, 120),
+        Part::Failover => (0, 60 + 40 * rounds.count as u64),
+        // These compile, or run until a number of requests is done.
+        Part::Hiqlite => (30, 3600),
+        Part::Builds
+        | Part::Maintenance
+        | Part::Clients
+        | Part::NewNames
+        | Part::Devices
+        | Part::IdleTabs => (0, 3600),
         Part::Large => (2, 30 + stored / 10_000),
         _ => (4, 60),
     };
@@ -99,32 +112,38 @@ fn time_limit(part: Part, rounds: Rounds, stored: u64) -> Duration {
 /// Measures one part in this process, with its data in `directory`. Prints and saves the results.
 pub(crate) async fn run_part(part: Part, directory: &Path, options: &Options) -> Result<()> {
     let site = &Site::new(options.program.clone().context("--program is required")?, directory)?;
-    let (rounds, stored) = (options.rounds_or(TURN), options.stored);
+    let (rounds, before) = (rounds_of(part, options), Usage::read()?);
+    let measured = measure(part, site, rounds, options.stored).await?;
+    report::blocks(&measured).texts.values().for_each(|text| println!("\n{text}"));
+    report::record(part, measured, rounds, Usage::read()?.others_since(&before))?.save(part)
+}
+
+async fn measure(part: Part, site: &Site, rounds: Rounds, stored: u64) -> Result<Measured> {
     let compare = |groups| comparison::compare(site, groups, rounds);
-    let before = Usage::read()?;
-    let mut record = match part {
-        Part::Servers => published::servers(&compare(comparison::SERVERS).await),
-        Part::Connections => published::connections(&compare(comparison::CONNECTIONS).await),
-        Part::Listings => published::listings(&compare(comparison::LISTINGS).await),
-        Part::Connected => published::connected(&parts::connected(site, rounds.count).await?),
-        Part::Libraries => published::libraries(&compare(comparison::LIBRARIES).await),
-        Part::Large => published::large(&parts::large(site, stored, rounds).await?),
-        Part::Stall => published::stall(parts::stall(site, rounds).await),
-        Part::Faults => published::faults(&parts::faults(site, rounds).await?),
-        Part::Regions => published::regions(&parts::regions(site, rounds).await?),
-        Part::Failover => {
-            let names = [Name::Ws, Name::Etcd, Name::Zookeeper];
-            published::failover(&parts::failover(site, &names, rounds.count).await)
-        }
+    Ok(match part {
+        Part::Servers => Measured::Servers(compare(comparison::SERVERS).await),
+        Part::Connections => Measured::Connections(compare(comparison::CONNECTIONS).await),
+        Part::Listings => Measured::Listings(compare(comparison::LISTINGS).await),
+        Part::Connected => Measured::Connected(parts::connected(site, rounds.count).await?),
+        Part::Libraries => Measured::Libraries(compare(comparison::LIBRARIES).await),
+        Part::Large => Measured::Large(parts::large(site, stored, rounds).await?),
+        Part::Stall => Measured::Stall(parts::stall(site, rounds).await),
+        Part::Faults => Measured::Faults(parts::faults(site, rounds).await?),
+        Part::Regions => Measured::Regions(parts::regions(site, rounds).await?),
+        Part::Failover => Measured::Failover(
+            parts::failover(site, &[Name::Ws, Name::Etcd, Name::Zookeeper], rounds.count).await,
+        ),
         Part::Contention => {
-            let run = parts::contention(site, CONTENDERS, Work::value_variants(), rounds).await;
-            report::contention(&run).record("contention")
+            Measured::Contention(parts::contention(site, CONTENDERS, Work::value_variants(), rounds).await)
         }
-        Part::Sessions => {
-            mutable::sessions(&parts::sessions(site, 10_000, 4 * rounds.time).await?).record("sessions")
-        }
-    };
-    record.conditions = Some(report::part_conditions(part, rounds, Usage::read()?.others_since(&before))?);
-    record.blocks.values().for_each(|block| println!("\n{block}"));
-    record.save(part)
+        Part::HandOvers => Measured::HandOvers(parts::hand_overs(site, rounds).await),
+        Part::Sessions => Measured::Sessions(parts::sessions(site, 10_000, 4 * rounds.time).await?),
+        Part::Hiqlite => Measured::Hiqlite(parts::embedded(rounds)?),
+        Part::Builds => Measured::Builds(parts::builds()?),
+        Part::Maintenance => Measured::Maintenance(parts::maintenance(site, &STORE_SIZES).await?),
+        Part::Clients => Measured::Clients(parts::clients(site, 100_000, Errand::Mixed).await?),
+        Part::NewNames => Measured::NewNames(parts::new_names(site, 20_000).await?),
+        Part::Devices => Measured::Devices(parts::devices(&site.program, rounds.count)?),
+        Part::IdleTabs => Measured::IdleTabs(parts::idle_tabs()?),
+    })
 }

@@ -10,12 +10,14 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
 use futures::TryStreamExt;
 use futures::future::try_join_all;
+use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::coordinator::{Coordinator, Values};
 use super::keys::name;
+use super::latencies::Latencies;
 
 /// Clients run for this long before their calls count.
 const RAMP: Duration = Duration::from_millis(100);
@@ -26,7 +28,7 @@ const OVERTIME: Duration = Duration::from_secs(30);
 /// The time from the last watcher's event to the next write.
 const WRITE_GAP: Duration = Duration::from_millis(5);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 pub(crate) enum Work {
     Set,
     Increment,
@@ -35,36 +37,47 @@ pub(crate) enum Work {
     Watch,
 }
 
-impl Work {
-    pub(crate) const fn clients(self) -> usize {
-        match self {
-            Self::Set | Self::OwnLock => 64,
-            Self::Increment | Self::HandOver => 16,
-            Self::Watch => 1000,
-        }
+const WATCHERS: usize = 1000;
+
+/// A kind of work at some concurrency.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Contest {
+    pub(crate) work: Work,
+    pub(crate) clients: usize,
+}
+
+impl From<Work> for Contest {
+    fn from(work: Work) -> Self {
+        let clients = match work {
+            Work::Set | Work::OwnLock => 64,
+            Work::Increment | Work::HandOver => 16,
+            Work::Watch => WATCHERS,
+        };
+        Self { work, clients }
     }
 }
 
-impl fmt::Display for Work {
+impl fmt::Display for Contest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Set => "64 clients set one key",
-            Self::Increment => "16 clients increment one key",
-            Self::HandOver => "16 clients share one lock",
-            Self::OwnLock => "64 clients, a lock each",
-            Self::Watch => "1,000 watchers of one key",
-        })
+        let work = match self.work {
+            Work::Set => "set one key",
+            Work::Increment => "increment one key",
+            Work::HandOver => "share one lock",
+            Work::OwnLock => "take a lock each",
+            Work::Watch => "watch one key",
+        };
+        write!(f, "{} clients {work}", self.clients)
     }
 }
 
 /// The result of one turn.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Contended {
     pub(crate) per_second: f64,
     /// Each client's calls, without the one in flight at the end, which even a starved client completes.
     pub(crate) shares: Vec<u64>,
     /// Each client's slowest call, including that one. For watches, each write's time to the last watcher.
-    pub(crate) times: Vec<Duration>,
+    pub(crate) times: Latencies,
 }
 
 impl Contended {
@@ -76,15 +89,15 @@ impl Contended {
 /// Measures one turn on new keys, with the clients spread over `connections`.
 pub(crate) async fn contend<C: Coordinator>(
     connections: &[C],
-    work: Work,
+    contest: Contest,
     time: Duration,
 ) -> Result<Contended> {
     let turn = async {
         let key = new_key();
         connections[0].prepare(&key).await?;
-        match work {
+        match contest.work {
             Work::Watch => fan_out(connections, &key, time).await,
-            _ => compete(connections, &key, work, time).await,
+            _ => compete(connections, &key, contest, time).await,
         }
     };
     timeout(time + OVERTIME, turn).await.context("a call was never answered")?
@@ -161,11 +174,11 @@ impl<C: Coordinator> Rival<C> {
 async fn compete<C: Coordinator>(
     connections: &[C],
     key: &str,
-    work: Work,
+    Contest { work, clients }: Contest,
     time: Duration,
 ) -> Result<Contended> {
     let rival = |n: usize| Rival::new(n, connections[n % connections.len()].clone(), key, work);
-    let rivals = try_join_all((0..work.clients()).map(rival)).await?;
+    let rivals = try_join_all((0..clients).map(rival)).await?;
     let (from, resource) = (Instant::now() + RAMP, Arc::new(Resource::default()));
     let tasks: JoinSet<_> =
         rivals.into_iter().map(|rival| rival.run(work, resource.clone(), from, from + time)).collect();
@@ -176,7 +189,8 @@ async fn compete<C: Coordinator>(
             (connections[0].read(key).await?, rivals.iter().map(|rival| rival.calls).sum::<u64>());
         ensure!(total == calls, "the counter is {total} after {calls} increments");
     }
-    let (shares, times): (Vec<_>, _) = rivals.iter().map(|rival| (rival.counted, rival.slowest)).unzip();
+    let shares: Vec<u64> = rivals.iter().map(|rival| rival.counted).collect();
+    let times = rivals.iter().map(|rival| rival.slowest).collect();
     Ok(Contended { per_second: shares.iter().sum::<u64>() as f64 / time.as_secs_f64(), shares, times })
 }
 
@@ -185,7 +199,7 @@ async fn fan_out<C: Coordinator>(connections: &[C], key: &str, time: Duration) -
     let (report, mut reports) = mpsc::unbounded_channel();
     let (events, mut tasks) = (Arc::new(AtomicUsize::new(0)), JoinSet::new());
     for (n, client) in connections.iter().enumerate() {
-        for values in client.watch(key, (Work::Watch.clients() + n) / connections.len()).await? {
+        for values in client.watch(key, (WATCHERS + n) / connections.len()).await? {
             let (events, report) = (events.clone(), report.clone());
             tasks.spawn(async move {
                 if let Err(error) = follow(values, &events, &report).await {
@@ -207,7 +221,8 @@ async fn fan_out<C: Coordinator>(connections: &[C], key: &str, time: Duration) -
         times.extend((written >= from).then(|| received - written));
     }
     tasks.shutdown().await;
-    Ok(Contended { per_second: times.len() as f64 / time.as_secs_f64(), shares: Vec::new(), times })
+    let per_second = times.len() as f64 / time.as_secs_f64();
+    Ok(Contended { per_second, shares: Vec::new(), times: times.into_iter().collect() })
 }
 
 /// Counts events, and reports the time of each value's last one.
@@ -216,7 +231,6 @@ async fn follow(
     events: &AtomicUsize,
     report: &mpsc::UnboundedSender<Result<Instant>>,
 ) -> Result<()> {
-    const WATCHERS: usize = Work::Watch.clients();
     while let Some(value) = values.try_next().await? {
         let earlier = events.fetch_add(1, SeqCst);
         let expected = (earlier / WATCHERS) as u64;
@@ -276,20 +290,20 @@ mod tests {
     }
 
     async fn turn(work: Work) -> Result<Contended> {
-        contend(&vec![Careless::default(); 3], work, 100 * MS).await
+        contend(&vec![Careless::default(); 3], work.into(), 100 * MS).await
     }
 
     #[tokio::test(start_paused = true)]
     async fn counts_calls_and_waits_for_the_last_watcher() {
         let sets = turn(Work::Set).await.unwrap();
         assert_eq!((sets.per_second.round(), sets.shares), (6400.0, vec![10; 64]));
-        assert_eq!(turn(Work::Watch).await.unwrap().times, [30 * MS; 3]);
+        assert_eq!(turn(Work::Watch).await.unwrap().times, Latencies::from_iter([30 * MS; 3]));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_call_that_ends_after_the_turn_is_no_progress() {
         assert!(!turn(Work::Set).await.unwrap().has_starved_client());
-        let empty = contend(&[Careless::default()], Work::Set, Duration::ZERO).await.unwrap();
+        let empty = contend(&[Careless::default()], Work::Set.into(), Duration::ZERO).await.unwrap();
         assert!(empty.has_starved_client());
     }
 

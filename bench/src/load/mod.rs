@@ -12,7 +12,7 @@ mod workload;
 
 pub(crate) use callers::{fill, measure};
 pub(crate) use client::{Client, RENEWALS_PER_TTL, TTL, Version};
-pub(crate) use contend::{Contended, Work, contend, new_key};
+pub(crate) use contend::{Contended, Contest, Work, contend, new_key};
 pub(crate) use coordinator::{Coordinator, Values};
 pub(crate) use figures::{Cpu, Figures, Tally};
 pub(crate) use keys::{Keys, name};

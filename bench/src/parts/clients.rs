@@ -4,7 +4,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use clap::ValueEnum;
+use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt, stream};
+use serde::{Deserialize, Serialize};
 use tokio::time::{interval, sleep};
 
 use crate::load::{TTL, name};
@@ -22,7 +24,7 @@ const REST: Duration = Duration::from_secs(80);
 const STAGES: u64 = 8;
 
 /// What each client does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 pub(crate) enum Errand {
     /// Sets, swaps, erases and locks with a TTL, on 1,000 names
     Mixed,
@@ -35,7 +37,7 @@ pub(crate) enum Errand {
 }
 
 /// The peaks of any seat during one stage. Sizes are in bytes.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Stage {
     /// The clients that have finished by the end of the stage.
     pub(crate) clients: u64,
@@ -47,16 +49,32 @@ pub(crate) struct Stage {
 }
 
 /// The most that any seat still has once the cluster has been idle.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Remains {
     pub(crate) records: u64,
     /// In bytes.
     pub(crate) quota_use: u64,
 }
 
+/// The results of one run.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Churn {
+    pub(crate) errand: Errand,
+    pub(crate) stages: Vec<Stage>,
+    pub(crate) remains: Remains,
+}
+
+/// Each errand that uses new names, on a cluster of its own. They run concurrently, because no time is measured.
+pub(crate) async fn new_names(site: &Site, count: u64) -> Result<Vec<Churn>> {
+    try_join_all(
+        [Errand::Lock, Errand::SharedLock, Errand::Barrier].map(|errand| clients(site, count, errand)),
+    )
+    .await
+}
+
 /// Runs at least `count` clients.
-pub(crate) async fn clients(site: &Site, count: u64, errand: Errand) -> Result<(Vec<Stage>, Remains)> {
-    let cluster = Cluster::new(site, "clients", 3)?.with(OPTIONS);
+pub(crate) async fn clients(site: &Site, count: u64, errand: Errand) -> Result<Churn> {
+    let cluster = Cluster::new(site, &format!("clients-{errand:?}"), 3)?.with(OPTIONS);
     let mut seats = cluster.start_all()?;
     cluster.observer().await?.cluster().leave().await;
     // Seats drop records only once they know that all of them support it.
@@ -98,7 +116,7 @@ pub(crate) async fn clients(site: &Site, count: u64, errand: Errand) -> Result<(
         remains.records = remains.records.max(cluster.records(seat).await?);
         remains.quota_use = remains.quota_use.max(cluster.quota_use(seat).await?);
     }
-    Ok((stages, remains))
+    Ok(Churn { errand, stages, remains })
 }
 
 /// Joins as a new node, does its errand and leaves. Each key sees every kind of change in turn.

@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use futures::future::{join_all, try_join_all};
 use futures::{StreamExt, TryStreamExt, stream};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
 use super::rows::Rows;
@@ -19,6 +20,7 @@ const CLIENTS: usize = 1000;
 const AT_ONCE: usize = 16;
 
 /// One system's cost. Each list has a value for every server, and the last two also for every round.
+#[derive(Serialize, Deserialize)]
 pub(crate) struct Upkeep {
     /// Resident memory in bytes, before the clients connect and with all of them.
     pub(crate) empty: Vec<u64>,

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use futures::future::LocalBoxFuture;
+use serde::{Deserialize, Serialize};
 
 use super::rounds::Rounds;
-use crate::load::{Contended, Coordinator, Latencies, Work, contend};
+use crate::load::{Contended, Contest, Coordinator, Work, contend};
 use crate::servers::{Process, Site, settle};
 #[cfg(feature = "others")]
 use crate::systems::others::{Ensemble, Etcd, Gateway, Layout, LeaderBased, Zookeeper};
@@ -20,7 +21,7 @@ pub(crate) const CONTENDERS: &[Name] =
     &[Name::Home, Name::Ws, Name::Separate, Name::Http, Name::Etcd, Name::Zookeeper];
 
 /// How clients reach a system. Only systems with the same access are compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Access {
     /// Through three shared nodes or connections.
     Shared,
@@ -30,7 +31,7 @@ pub(crate) enum Access {
 }
 
 /// A system with one kind of client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Contender {
     pub(crate) name: Name,
     pub(crate) access: Access,
@@ -52,17 +53,34 @@ impl Contender {
 /// A contender's turn in each round, unless it failed.
 pub(crate) type Turns = (Contender, Vec<Option<Contended>>);
 
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Contention {
-    pub(crate) tables: Vec<(Work, Vec<Turns>)>,
+    pub(crate) tables: Vec<(Contest, Vec<Turns>)>,
     pub(crate) faults: Vec<String>,
 }
 
 /// A contender, and a function that measures one turn of it.
-type Entrant = (Contender, Box<dyn Fn(Work, Duration) -> LocalBoxFuture<'static, Result<Contended>>>);
+type Entrant = (Contender, Box<dyn Fn(Contest, Duration) -> LocalBoxFuture<'static, Result<Contended>>>);
 
 /// Starts the systems once, and lets them take turns at each kind of work.
 pub(crate) async fn contention(site: &Site, names: &[Name], works: &[Work], rounds: Rounds) -> Contention {
+    let contests: Vec<Contest> = works.iter().copied().map(Contest::from).collect();
+    compete(site, names, |_| true, &contests, rounds).await
+}
+
+/// One lock with ever more clients. A rate that grows with their number is limited by a timer, not by its cost.
+pub(crate) async fn hand_overs(site: &Site, rounds: Rounds) -> Contention {
+    let contests = [2, 4, 16, 64, 256].map(|clients| Contest { work: Work::HandOver, clients });
+    compete(site, &[Name::Ws, Name::Etcd], |access| access == Access::Shared, &contests, rounds).await
+}
+
+async fn compete(
+    site: &Site,
+    names: &[Name],
+    is_wanted: fn(Access) -> bool,
+    contests: &[Contest],
+    rounds: Rounds,
+) -> Contention {
     let (mut run, mut entrants) = (Contention::default(), Vec::new());
     for name in names {
         match start(site, *name).await {
@@ -70,34 +88,35 @@ pub(crate) async fn contention(site: &Site, names: &[Name], works: &[Work], roun
             Err(error) => run.faults.push(format!("{}: {error:#}", name.title())),
         }
     }
+    entrants.retain(|(contender, _)| is_wanted(contender.access));
     entrants.sort_by_key(|(contender, _)| contender.access);
     // Only a JIT compiler needs more than the start of each turn. A failure recurs in the measurement.
     for (_, turn) in entrants.iter().filter(|(contender, _)| contender.name == Name::Zookeeper) {
-        for work in works {
-            turn(*work, rounds.warm_up / 2 / works.len() as u32).await.ok();
+        for contest in contests {
+            turn(*contest, rounds.warm_up / 2 / contests.len() as u32).await.ok();
         }
     }
-    for work in works {
+    for contest in contests {
         let mut table: Vec<Turns> = entrants.iter().map(|(contender, _)| (*contender, Vec::new())).collect();
         for round in 0..rounds.count {
-            eprintln!("round {} of {}: {work}", round + 1, rounds.count);
+            eprintln!("round {} of {}: {contest}", round + 1, rounds.count);
             for n in (0..entrants.len()).map(|n| (n + round) % entrants.len()) {
-                let (title, turn) = (entrants[n].0.title(), entrants[n].1(*work, rounds.time).await);
+                let (title, turn) = (entrants[n].0.title(), entrants[n].1(*contest, rounds.time).await);
                 match &turn {
                     // The other systems promise no turns to clients that increment.
                     Ok(turn) if entrants[n].0.name.is_ours() && turn.has_starved_client() => {
-                        run.faults.push(format!("{title}, {work}: a client made no progress"));
+                        run.faults.push(format!("{title}, {contest}: a client made no progress"));
                     }
                     Ok(turn) => {
-                        let slowest = turn.times.iter().copied().collect::<Latencies>().percentile(100);
+                        let slowest = turn.times.percentile(100);
                         eprintln!("  {title:36}{:>8.0}/s, slowest {slowest:.0} ms", turn.per_second);
                     }
-                    Err(error) => run.faults.push(format!("{title}, {work}: {error:#}")),
+                    Err(error) => run.faults.push(format!("{title}, {contest}: {error:#}")),
                 }
                 table[n].1.push(turn.ok());
             }
         }
-        run.tables.push((*work, table));
+        run.tables.push((*contest, table));
     }
     run
 }
@@ -109,11 +128,11 @@ fn entrant<C: Coordinator>(
     clients: Vec<C>,
 ) -> Entrant {
     let system = Rc::new((servers.clone(), clients));
-    let turn = move |work, time| -> LocalBoxFuture<'static, _> {
+    let turn = move |contest, time| -> LocalBoxFuture<'static, _> {
         let system = system.clone();
         Box::pin(async move {
             let (servers, clients) = &*system;
-            let turn = contend(clients, work, time).await;
+            let turn = contend(clients, contest, time).await;
             servers.iter().try_for_each(Process::check)?;
             settle(servers, Duration::from_secs(1)).await?;
             turn

@@ -6,23 +6,21 @@
 use std::path::Path;
 
 use anyhow::{Error, Result, ensure};
-use serde::Deserialize;
-use xtask::run::{cargo_command, run, target};
+use serde::{Deserialize, Serialize};
+use xtask::run::{cargo_command, run};
 
 const SCENARIO: &str = "devices::timings::";
 
 /// One time from one round.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Timing {
     pub(crate) name: String,
     pub(crate) is_relayed: bool,
     pub(crate) ms: f64,
 }
 
-/// The timings in the order of their rounds, with `program` or an unoptimised binary as the relay.
-pub(crate) fn devices(program: Option<&Path>, rounds: usize) -> Result<Vec<Timing>> {
-    let program = program.map_or_else(|| Ok(target().join("debug/paxoskv")), std::path::absolute)?;
-    ensure!(program.is_file(), "{} is not a file", program.display());
+/// The timings in the order of their rounds, with `program` as the relay.
+pub(crate) fn devices(program: &Path, rounds: usize) -> Result<Vec<Timing>> {
     let file = tempfile::NamedTempFile::new()?;
     run(cargo_command()
         .args(["test", "--locked", "--workspace", "--test", "npm", SCENARIO, "--", "--ignored"])

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
+use serde::{Deserialize, Serialize};
 
 use super::comparison::PUTS;
 use super::rounds::{Rounds, take_turns, warm_up};
@@ -14,6 +15,7 @@ use crate::systems::paxoskv::{Cluster, CountHedges, Http};
 use crate::systems::{Name, Served, System};
 
 /// The results of one run.
+#[derive(Serialize, Deserialize)]
 pub(crate) struct Large {
     /// Stored keys before and after the puts were measured.
     pub(crate) keys: [u64; 2],

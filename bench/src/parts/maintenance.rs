@@ -6,11 +6,15 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use futures::future::try_join_all;
 use paxoskv::BucketKind;
+use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
 use crate::load::{Keys, name};
 use crate::servers::{Process, Site};
 use crate::systems::paxoskv::{Cluster, Node};
+
+/// The numbers of keys on the page.
+pub(crate) const STORE_SIZES: [u64; 2] = [300_000, 3_000_000];
 
 const OPTIONS: &[&str] = &["--keep-names-for=2s"];
 
@@ -31,7 +35,7 @@ const AFTER: Duration = Duration::from_secs(3);
 
 const LIMIT: Duration = Duration::from_secs(600);
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) enum Action {
     Nothing,
     Backup,
@@ -41,7 +45,7 @@ pub(crate) enum Action {
 }
 
 /// The effect of one action.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Impact {
     pub(crate) keys: u64,
     pub(crate) action: Action,
@@ -62,8 +66,17 @@ struct Run {
     keys: Keys,
 }
 
+/// Measures a new cluster for each number of keys.
+pub(crate) async fn maintenance(site: &Site, sizes: &[u64]) -> Result<Vec<Impact>> {
+    let mut impacts = Vec::new();
+    for count in sizes {
+        impacts.extend(measure_store(site, *count).await?);
+    }
+    Ok(impacts)
+}
+
 /// Fills a cluster with `count` keys, and measures each action in turn.
-pub(crate) async fn maintenance(site: &Site, count: u64) -> Result<Vec<Impact>> {
+async fn measure_store(site: &Site, count: u64) -> Result<Vec<Impact>> {
     let cluster = Cluster::new(site, &format!("maintenance-{count}"), 3)?.with(OPTIONS);
     let mut seats = cluster.start_all()?;
     let run = Run { node: cluster.observer().await?, cluster, count, keys: Keys::default() };

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use futures::future::{LocalBoxFuture, join_all, try_join_all};
+use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 use xtask::run::root;
 use xtask::tools::NODE;
@@ -43,6 +44,7 @@ const CALLS: [Call; 5] = [Call::Put, Call::Swap, Call::Set, Call::Get, Call::Loc
 pub(crate) type Sample = [Latencies; CALLS.len()];
 
 /// Each row has a sample for each region.
+#[derive(Serialize, Deserialize)]
 pub(crate) struct Regions {
     pub(crate) three: Rows<Sample>,
     pub(crate) five: Rows<Sample>,

@@ -1,7 +1,9 @@
 //! Results by row and round. A failure is recorded, and the other rows continue.
 
 use anyhow::Result;
+use serde::{Deserialize, Serialize};
 
+#[derive(Serialize, Deserialize)]
 pub(crate) struct Rows<T> {
     /// Each row's title and its successful rounds.
     pub(crate) rows: Vec<(String, Vec<T>)>,

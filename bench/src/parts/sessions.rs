@@ -7,6 +7,7 @@ use anyhow::{Context, Result, ensure};
 use futures::future::{join_all, ready, try_join_all};
 use futures::{StreamExt, TryStreamExt, stream};
 use paxoskv::Session;
+use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::load::{Figures, Op, Turn, Workload};
@@ -26,6 +27,7 @@ const CLIENTS: [usize; 2] = [1, 16];
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The results of one run.
+#[derive(Serialize, Deserialize)]
 pub(crate) struct Sessions {
     pub(crate) opened: usize,
     /// Sessions that ended although they were being renewed.

@@ -1,13 +1,14 @@
-//! The page's sections about large and old stores. Each is measured and published apart from the others.
+//! The page's sections about large and old stores.
 
 use std::time::Duration;
 
+use super::blocks::Blocks;
 use super::markdown::{Table, count, mebibytes, number};
 use super::section::Section;
-use crate::parts::{Impact, Remains, Stage};
+use crate::parts::{Churn, Errand, Impact, Stage};
 
-pub(super) const MAINTENANCE: &str = "Maintenance of a large store";
-pub(super) const CLIENTS: &str = "Short-lived clients";
+const MAINTENANCE: &str = "Maintenance of a large store";
+const CLIENTS: &str = "Short-lived clients";
 
 const MAX_PUT: Duration = Duration::from_millis(100);
 const MAX_PEAK: f64 = 1.5;
@@ -54,7 +55,7 @@ pub(crate) fn maintenance(impacts: &[Impact]) -> Section {
     }
 }
 
-pub(crate) fn clients(stages: &[Stage], remains: Remains) -> Section {
+pub(crate) fn clients(Churn { stages, remains, .. }: &Churn) -> Section {
     let mut table =
         Table::new(["clients so far", "per second", "seats up", "records", "memory, MiB", "disk, MiB"]);
     for stage in stages {
@@ -85,4 +86,27 @@ pub(crate) fn clients(stages: &[Stage], remains: Remains) -> Section {
         tables: vec![table, left],
         faults,
     }
+}
+
+pub(super) fn new_names(runs: &[Churn]) -> Blocks {
+    let mut table = Table::new([
+        "each client uses a new",
+        "clients",
+        "records left",
+        "per name",
+        "quota, bytes per name",
+    ]);
+    for Churn { errand, stages, remains } in runs {
+        let title = match errand {
+            Errand::Mixed => continue,
+            Errand::Lock => "lock",
+            Errand::SharedLock => "shared lock",
+            Errand::Barrier => "barrier",
+        };
+        let clients = stages.last().map_or(0, |stage| stage.clients);
+        let [records, quota] =
+            [remains.records, remains.quota_use].map(|n| number(n as f64 / clients as f64));
+        table.add(title, [count(clients), count(remains.records), records, quota].map(Some));
+    }
+    Blocks::new([("new names", table.render())], &[])
 }

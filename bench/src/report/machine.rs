@@ -43,13 +43,6 @@ impl Machine {
         let now = humantime::format_rfc3339_seconds(std::time::SystemTime::now()).to_string();
         Ok(Self { facts, day: now.chars().take(10).collect() })
     }
-
-    /// The date, the command, the machine and one further fact, in Markdown.
-    pub(super) fn provenance(&self, arguments: &str, extra: &str) -> String {
-        let mut text = format!("\nMeasured on {} with `cargo xtask bench {arguments}`:\n\n", self.day);
-        self.facts.iter().map(String::as_str).chain([extra]).for_each(|fact| text += &format!("* {fact}\n"));
-        text
-    }
 }
 
 /// The type of the file system that a folder is on: that of the longest mount point above it.

@@ -1,105 +1,126 @@
-//! Tables, plots and the generated page.
+//! Tables, plots and the generated pages.
 //!
 //! | module | content |
 //! |---|---|
-//! | `page`, `published`, `record` | `docs/benchmarks.md`, its tables, and the saved results behind them |
-//! | `ageing`, `devices` | the sections of that page that are published on their own |
+//! | `page`, `blocks` | the pages, and the pieces that fill their templates |
+//! | `published`, `ageing`, `browsers`, `embedded` | tables of these pages |
 //! | `contention`, `mutable`, `section` | reports about mutable keys, locks and sessions |
 //! | `versions`, `machine` | versions and hardware |
 //! | `markdown` | formatting of tables and numbers |
 //! | `stall_chart` | the plot |
 
 pub(crate) mod ageing;
+mod blocks;
+mod browsers;
 mod contention;
-mod devices;
+mod embedded;
 mod machine;
 mod markdown;
 pub(crate) mod mutable;
 mod page;
-pub(crate) mod published;
-mod record;
+mod published;
 mod section;
 mod stall_chart;
 mod versions;
 
 use std::fs;
-use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
-use xtask::run::{command, output, root, target};
-use xtask::tools::{CHROMIUM, FIREFOX};
+use xtask::run::{root, target};
 
-use crate::args::Part;
-use crate::parts::{Rounds, Timing};
+use crate::part::Part;
+use crate::parts::Rounds;
+use crate::record::{Conditions, Measured, Record};
+use blocks::Blocks;
 pub(crate) use contention::contention;
 use machine::Machine;
-use record::Conditions;
-pub(crate) use record::Record;
 pub(crate) use section::Section;
 
-const PAGE: &str = "docs/benchmarks.md";
-
-/// Generates the page and its plot from the saved results. Sections that are published on their own stay.
+/// Writes the pages and the plot from the saved results.
 pub(crate) fn write_page() -> Result<()> {
-    let records = Part::value_variants().iter().map(|part| Ok((*part, Record::load(*part)?)));
-    let records = records.collect::<Result<Vec<_>>>()?;
-    let old = read_page()?;
-    let separate = page::place(&old, ageing::MAINTENANCE)?.start..page::place(&old, devices::TITLE)?.end;
-    save(&root().join(PAGE), &page::page(&records, &old[separate]))?;
-    let timelines: Vec<_> = records.into_iter().flat_map(|(_, record)| record.timelines).collect();
-    save(&root().join("docs/benchmarks/stall.svg"), &stall_chart::svg(&timelines)?)
+    for (path, text) in generate()? {
+        fs::write(root().join(path), text).with_context(|| format!("cannot write {path}"))?;
+        eprintln!("wrote {path}");
+    }
+    Ok(())
 }
 
-/// Prints the section about devices, and replaces it in the page. `relay` describes the relay's build.
-pub(crate) fn write_devices(timings: &[Timing], relay: &str, rounds: usize) -> Result<()> {
-    let versions = [CHROMIUM, FIREFOX].map(|browser| {
-        let printed = output(command(browser.program).arg("--version")).unwrap_or_default();
-        printed.split(" built on ").next().unwrap_or_default().trim().to_owned()
-    });
-    let (arguments, software) =
-        (format!("devices --rounds={rounds}"), format!("{}, {relay}", versions.join(", ")));
-    let provenance = Machine::read(&std::env::temp_dir())?.provenance(&arguments, &software);
-    let section = devices::section(timings, &provenance);
-    println!("{section}");
-    save(&root().join(PAGE), &page::replace(&read_page()?, devices::TITLE, &section)?)
+/// Each generated file's path and text.
+fn generate() -> Result<[(&'static str, String); 3]> {
+    let mut parts = Vec::new();
+    for part in Part::value_variants() {
+        parts.extend(Record::load(*part)?.map(|record| (*part, record.conditions, blocks(&record.measured))));
+    }
+    let timelines: Vec<_> = parts.iter().flat_map(|(.., blocks)| blocks.timelines.clone()).collect();
+    Ok([
+        ("docs/benchmarks.md", page::fill(include_str!("page.template"), &parts)),
+        ("docs/benchmarks/details.md", page::fill(include_str!("details.template"), &parts)),
+        ("docs/benchmarks/stall.svg", stall_chart::svg(&timelines)?),
+    ])
 }
 
-/// Replaces a section in the page, including what it has missed.
-pub(crate) fn write_section(section: &Section, others: f64) -> Result<()> {
-    let mut text = format!("## {}\n\n{}", section.title, section.body());
-    section.faults.iter().for_each(|fault| text += &format!("\n**Missed:** {fault}.\n"));
-    text += conditions(others)?.trim_end();
-    save(&root().join(PAGE), &page::replace(&read_page()?, section.title, &text)?)
+/// Formats a part's raw results.
+pub(crate) fn blocks(measured: &Measured) -> Blocks {
+    match measured {
+        Measured::Servers(results) => published::servers(results),
+        Measured::Connections(results) => published::connections(results),
+        Measured::Listings(results) => published::listings(results),
+        Measured::Connected(run) => published::connected(run),
+        Measured::Large(run) => published::large(run),
+        Measured::Libraries(results) => published::libraries(results),
+        Measured::Stall(run) => published::stall(run),
+        Measured::Faults(run) => published::faults(run),
+        Measured::Regions(run) => published::regions(run),
+        Measured::Failover(run) => published::failover(run),
+        Measured::Contention(run) => contention::blocks(run),
+        Measured::HandOvers(run) => contention::hand_overs(run),
+        Measured::Sessions(run) => mutable::sessions(run).block("sessions"),
+        Measured::Hiqlite(run) => embedded::loads(run),
+        Measured::Builds(run) => embedded::builds(run),
+        Measured::Maintenance(impacts) => ageing::maintenance(impacts).block("maintenance"),
+        Measured::Clients(churn) => ageing::clients(churn).block("clients"),
+        Measured::NewNames(runs) => ageing::new_names(runs),
+        Measured::Devices(timings) => browsers::devices(timings),
+        Measured::IdleTabs(runs) => browsers::idle_tabs(runs),
+        Measured::Failed(error) => Blocks::new([], std::slice::from_ref(error)),
+    }
 }
 
-fn read_page() -> Result<String> {
-    fs::read_to_string(root().join(PAGE)).with_context(|| format!("cannot read {PAGE}"))
-}
-
-/// Prints a section, and fails if its benchmark did.
+/// Prints a section, and fails if its benchmark did. `others` is the share of CPU time that other processes used.
 pub(crate) fn print_section(section: &Section, others: f64) -> Result<()> {
-    println!("{}\n## {}\n\n{}", conditions(others)?, section.title, section.body());
+    let load = format!("other processes used {:.0} % of the CPU time", 100.0 * others);
+    Machine::read(&target())?.facts.iter().chain([&load]).for_each(|fact| println!("* {fact}"));
+    println!("\n## {}\n\n{}", section.title, section.body());
     ensure!(section.faults.is_empty(), "{}", section.faults.join("\n"));
     Ok(())
 }
 
-/// The conditions of a part that has just been measured.
-pub(crate) fn part_conditions(part: Part, rounds: Rounds, background_cpu: f64) -> Result<Conditions> {
+/// Adds the conditions to what a part has just measured.
+pub(crate) fn record(part: Part, measured: Measured, rounds: Rounds, background_cpu: f64) -> Result<Record> {
     let Machine { facts: machine, day } = Machine::read(&target())?;
-    let options = [rounds.count as f64, rounds.time.as_secs_f64(), rounds.warm_up.as_secs_f64()];
-    Ok(Conditions { day, options, software: versions::versions(part), machine, background_cpu })
+    let [seconds, warm_up] =
+        [rounds.time, rounds.warm_up].map(|time| part.turn().map(|_| time.as_secs_f64()));
+    let options = [part.has_rounds().then_some(rounds.count as f64), seconds, warm_up];
+    let (release, software) = (env!("CARGO_PKG_VERSION").to_owned(), versions::versions(&measured));
+    Ok(Record {
+        conditions: Conditions { day, release, options, software, machine, background_cpu },
+        measured,
+    })
 }
 
-fn conditions(others: f64) -> Result<String> {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let load = format!("other processes used {:.0} % of the CPU time", 100.0 * others);
-    Ok(Machine::read(&target())?.provenance(&arguments.join(" "), &load))
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-fn save(path: &Path, text: &str) -> Result<()> {
-    let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, text));
-    written.with_context(|| format!("cannot write {}", path.display()))?;
-    eprintln!("wrote {}", path.display());
-    Ok(())
+    #[test]
+    fn committed_pages_match_the_committed_results() {
+        for (path, text) in generate().unwrap() {
+            let committed = fs::read_to_string(root().join(path)).unwrap();
+            assert!(
+                committed == text,
+                "{path} is generated: edit its template, and run `cargo xtask bench page`"
+            );
+        }
+    }
 }

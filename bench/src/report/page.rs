@@ -1,63 +1,39 @@
-//! Fills the template of `docs/benchmarks.md` with saved results.
+//! Fills the templates of the pages with saved results.
 
-use std::ops::Range;
-
-use anyhow::{Context, Result};
-
+use super::blocks::Blocks;
 use super::markdown::Table;
-use super::record::Record;
-use crate::args::Part;
+use crate::part::Part;
+use crate::record::Conditions;
+
+/// A part that has been measured.
+pub(super) type Source = (Part, Conditions, Blocks);
 
 /// A line of the form `{name}` stands for the block with that name.
-const TEMPLATE: &str = include_str!("page.template");
-
-/// A section's place in the page, from its heading to the end of its last line.
-pub(super) fn place(page: &str, title: &str) -> Result<Range<usize>> {
-    let start = page.find(&format!("## {title}\n"));
-    let range = start.and_then(|start| Some(start..start + page[start..].find("\n\n## ")?));
-    range.with_context(|| format!("docs/benchmarks.md has lost its section {title:?}; restore it from Git"))
+pub(super) fn fill(template: &str, parts: &[Source]) -> String {
+    let line = |line: &str| match line.strip_prefix('{').and_then(|line| line.strip_suffix('}')) {
+        None => line.to_owned(),
+        Some("provenance") => provenance(parts),
+        Some("failures") => failures(parts),
+        Some(name) => {
+            let block = parts.iter().find_map(|(.., blocks)| blocks.texts.get(name));
+            block.filter(|block| !block.is_empty()).map_or("Not measured.", String::as_str).to_owned()
+        }
+    };
+    template.lines().map(|text| line(text) + "\n").collect()
 }
 
-/// Replaces a section, and omits the conditions that the method already lists.
-pub(super) fn replace(page: &str, title: &str, section: &str) -> Result<String> {
-    let method = page.split_once("\n## Method\n").map_or("", |(_, method)| method);
-    let is_known = |line: &str| line.starts_with("* ") && method.lines().any(|fact| fact == line);
-    let lines: Vec<&str> = section.lines().filter(|line| !is_known(line)).collect();
-    let Range { start, end } = place(page, title)?;
-    Ok([&page[..start], &lines.join("\n"), &page[end..]].concat())
-}
-
-/// `separate` has the sections that are published on their own.
-pub(super) fn page(records: &[(Part, Record)], separate: &str) -> String {
-    let provenance = provenance(records);
-    let mut page = String::new();
-    for line in TEMPLATE.lines() {
-        page += match line.strip_prefix('{').and_then(|line| line.strip_suffix('}')) {
-            None => line,
-            Some("provenance") => &provenance,
-            Some("separate") => separate,
-            Some(name) => {
-                let block = records.iter().find_map(|(_, record)| record.blocks.get(name));
-                block.filter(|block| !block.is_empty()).map_or("Not measured.", String::as_str)
-            }
-        };
-        page.push('\n');
+fn failures(parts: &[Source]) -> String {
+    let mut lines = Vec::new();
+    for (part, _, blocks) in parts {
+        lines.extend(blocks.faults.iter().map(|fault| format!("* `{part}`: {}", fault.replace('\n', " "))));
     }
-    if records.iter().any(|(_, record)| !record.faults.is_empty()) {
-        page += "\n## Errors and pauses\n\n";
-    }
-    for (part, record) in records {
-        record.faults.iter().for_each(|fault| page += &format!("* `{part}`: {}\n", fault.replace('\n', " ")));
-    }
-    page
+    if lines.is_empty() { "There were none.".to_owned() } else { lines.join("\n") }
 }
 
 /// Lists the machine, and each part's options and versions. A fact that holds for only some parts names them.
-fn provenance(records: &[(Part, Record)]) -> String {
-    let parts: Vec<_> = records
-        .iter()
-        .filter_map(|(part, record)| Some((format!("`{part}`"), record.conditions.as_ref()?)))
-        .collect();
+fn provenance(parts: &[Source]) -> String {
+    let facts_of = |run: &Conditions| [&[format!("PaxosKV {}", run.release)], &run.machine[..]].concat();
+    let parts: Vec<_> = parts.iter().map(|(part, run, _)| (format!("`{part}`"), run)).collect();
     let mut table = Table::new([
         "`--parts`",
         "date",
@@ -69,12 +45,13 @@ fn provenance(records: &[(Part, Record)]) -> String {
     ]);
     let mut facts = Vec::new();
     for (part, run) in &parts {
-        let [rounds, seconds, warm_up] = run.options.map(|option| option.to_string());
+        let [rounds, seconds, warm_up] =
+            run.options.map(|option| option.map_or(String::new(), |n| n.to_string()));
         let background = format!("{:.0}", 100.0 * run.background_cpu);
         let cells = [run.day.clone(), rounds, seconds, warm_up, background, run.software.join(", ")];
         table.add(part, cells.map(|cell| (!cell.is_empty()).then_some(cell)));
-        for fact in &run.machine {
-            let sharing = parts.iter().filter(|(_, other)| other.machine.contains(fact));
+        for fact in facts_of(run) {
+            let sharing = parts.iter().filter(|(_, other)| facts_of(other).contains(&fact));
             let names: Vec<&str> = sharing.map(|(part, _)| part.as_str()).collect();
             let only =
                 if names.len() < parts.len() { format!(" ({})", names.join(", ")) } else { String::new() };
@@ -90,39 +67,28 @@ fn provenance(records: &[(Part, Record)]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::record::Conditions;
-
-    #[test]
-    fn a_section_does_not_repeat_the_hardware() {
-        let page = replace("## A\nold\n\n## Method\n* cores\n", "A", "## A\n* cores\n* browser").unwrap();
-        assert_eq!(page, "## A\n* browser\n\n## Method\n* cores\n");
-    }
 
     #[test]
     fn shows_results_failures_and_differing_conditions() {
-        let record = |name, day: &str| Record {
-            conditions: Some(Conditions {
-                software: vec![format!("etcd of {name}")],
-                machine: vec!["same cores".to_owned(), format!("kernel {day}")],
-                ..Conditions::default()
-            }),
-            ..Record::new([(name, format!("table of {name}"))], &[])
+        let source = |part, name, day: &str, faults: &[String]| {
+            let machine = vec!["same cores".to_owned(), format!("kernel {day}")];
+            let conditions =
+                Conditions { software: vec![format!("etcd of {name}")], machine, ..Conditions::default() };
+            (part, conditions, Blocks::new([(name, format!("table of {name}"))], faults))
         };
-        let records = [
-            (Part::Regions, Record::new([], &["no root".to_owned()])),
-            (Part::Stall, record("stall", "on Monday")),
-            (Part::Faults, record("faults", "on Monday")),
-            (Part::Contention, record("contention", "on Friday")),
-            (Part::Sessions, record("sessions", "on Friday")),
+        let parts = [
+            source(Part::Stall, "stall", "on Monday", &[]),
+            source(Part::Faults, "faults", "on Monday", &["no root".to_owned()]),
+            source(Part::Contention, "contention", "on Friday", &[]),
+            source(Part::Sessions, "sessions", "on Friday", &[]),
         ];
-        let page = page(&records, "## Devices");
+        let page = fill(include_str!("page.template"), &parts);
         for text in [
-            "## Devices",
             "table of stall",
             "on Monday",
             "* kernel on Friday (`contention`, `sessions`)",
             "* same cores\n",
-            "* `regions`: no root",
+            "* `faults`: no root",
         ] {
             assert_eq!(page.matches(text).count(), 1, "{text} in {page}");
         }

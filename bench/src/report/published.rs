@@ -1,7 +1,7 @@
 //! The tables of `docs/benchmarks.md`.
 
+use super::blocks::Blocks;
 use super::markdown::{Table, callers, count, mebibytes, range, spread};
-use super::record::Record;
 use crate::load::{Latencies, Op, Timeline, Workload};
 use crate::parts::comparison::{
     CACHED_GETS, GETS, LONG_LISTS, ONE_PUT, PUTS, SEPARATE_PUTS, SHORT_LISTS, SWAPS,
@@ -65,7 +65,7 @@ fn throughput(results: &Results, workload: Workload, ratio: Ratio, details: &[(&
     table
 }
 
-pub(crate) fn servers(results: &Results) -> Record {
+pub(super) fn servers(results: &Results) -> Blocks {
     let puts =
         throughput(results, PUTS, Ratio::Lead(Name::Ws), &[&DETAILS[..], &[("hedged, %", HEDGED)]].concat());
     let [swaps, mut gets] =
@@ -82,45 +82,45 @@ pub(crate) fn servers(results: &Results) -> Record {
         );
     }
     let tables = [("puts", puts), ("one client", one), ("swaps", swaps), ("gets", gets)];
-    Record::new(tables.map(|(name, table)| (name, table.render())), &results.faults)
+    Blocks::new(tables.map(|(name, table)| (name, table.render())), &results.faults)
 }
 
-pub(crate) fn connections(results: &Results) -> Record {
+pub(super) fn connections(results: &Results) -> Blocks {
     let table = throughput(results, SEPARATE_PUTS, Ratio::ToShared, &DETAILS);
-    Record::new([("connections", table.render())], &results.faults)
+    Blocks::new([("connections", table.render())], &results.faults)
 }
 
-pub(crate) fn listings(results: &Results) -> Record {
+pub(super) fn listings(results: &Results) -> Blocks {
     let table = |workload| throughput(results, workload, Ratio::Lead(Name::Ws), &DETAILS).render();
-    Record::new([("listings", [SHORT_LISTS, LONG_LISTS].map(table).join("\n"))], &results.faults)
+    Blocks::new([("listings", [SHORT_LISTS, LONG_LISTS].map(table).join("\n"))], &results.faults)
 }
 
-pub(crate) fn connected(run: &Rows<Upkeep>) -> Record {
+pub(super) fn connected(run: &Rows<Upkeep>) -> Blocks {
     let mut table = Table::new(["per server", "CPU, % of a core", "memory, MiB", "without clients, MiB"]);
     let memory = |bytes: &[u64]| Spread::of(bytes.iter().copied().map(mebibytes));
     for (title, runs) in &run.rows {
         let cpu = Spread::of(runs[0].cpu.iter().map(|share| 100.0 * share));
         table.add(title, [cpu, memory(&runs[0].memory), memory(&runs[0].empty)].map(|cell| cell.map(spread)));
     }
-    Record::new([("connected", table.render())], &run.faults)
+    Blocks::new([("connected", table.render())], &run.faults)
 }
 
-pub(crate) fn libraries(results: &Results) -> Record {
+pub(super) fn libraries(results: &Results) -> Blocks {
     let table = throughput(results, PUTS, Ratio::Lead(Name::Memory), &DETAILS[1..]);
-    Record::new([("libraries", table.render())], &results.faults)
+    Blocks::new([("libraries", table.render())], &results.faults)
 }
 
-pub(crate) fn large(run: &Large) -> Record {
+pub(super) fn large(run: &Large) -> Blocks {
     let [before, after] = run.keys.map(count);
     let mut footprint = Table::new(["stored keys", "memory, bytes/key", "disk, bytes/key"]);
     footprint
         .add(&before, [&run.memory, &run.disk].map(|seats| Spread::of(seats.iter().copied()).map(spread)));
     let http = throughput(&run.results, PUTS, Ratio::ToShared, &DETAILS).render();
     let http = format!("{http}\nThese puts grow the store to {after} keys.");
-    Record::new([("footprint", footprint.render()), ("http", http)], &run.results.faults)
+    Blocks::new([("footprint", footprint.render()), ("http", http)], &run.results.faults)
 }
 
-pub(crate) fn stall(run: Rows<Timeline>) -> Record {
+pub(super) fn stall(run: &Rows<Timeline>) -> Blocks {
     let mut table = Table::new([
         "frozen",
         "slowest put, ms",
@@ -129,7 +129,7 @@ pub(crate) fn stall(run: Rows<Timeline>) -> Record {
         "puts/s before",
     ]);
     let mut timelines = Vec::new();
-    for (title, mut rounds) in run.rows {
+    for (title, mut rounds) in run.rows.clone() {
         let of = |measure: fn(&Timeline) -> f64| Spread::of(rounds.iter().map(measure));
         let (slowest, retained) = (of(|round| round.slowest_ms), of(Timeline::retained));
         table.add(
@@ -144,10 +144,10 @@ pub(crate) fn stall(run: Rows<Timeline>) -> Record {
         rounds.sort_by(|one, other| one.slowest_ms.total_cmp(&other.slowest_ms));
         timelines.push((title, rounds.swap_remove(rounds.len() / 2)));
     }
-    Record { timelines, ..Record::new([("stall", table.render())], &run.faults) }
+    Blocks { timelines, ..Blocks::new([("stall", table.render())], &run.faults) }
 }
 
-pub(crate) fn faults(run: &Rows<Vec<Timeline>>) -> Record {
+pub(super) fn faults(run: &Rows<Vec<Timeline>>) -> Blocks {
     let table = |head, worst: fn(&[Timeline]) -> Option<f64>| {
         let mut table = Table::new([head].into_iter().chain(CLIENT_KINDS));
         for (title, rounds) in &run.rows {
@@ -164,10 +164,11 @@ pub(crate) fn faults(run: &Rows<Vec<Timeline>>) -> Record {
         }),
         table("worst second, %", |clients| clients.iter().map(Timeline::worst_second).reduce(f64::min)),
     ];
-    Record::new([("faults", tables.join("\n"))], &run.faults)
+    let [slowest, worst_second] = tables;
+    Blocks::new([("faults", slowest), ("worst second", worst_second)], &run.faults)
 }
 
-pub(crate) fn regions(run: &Regions) -> Record {
+pub(super) fn regions(run: &Regions) -> Blocks {
     let table = |title, rows: &Rows<Sample>, measure: fn(&Latencies) -> f64| {
         let mut table = Table::new([title, "put", "swap", "set", "get", "lock and unlock"]);
         for (title, regions) in &rows.rows {
@@ -185,16 +186,16 @@ pub(crate) fn regions(run: &Regions) -> Record {
         ("five regions", table("5 regions: mean, ms", &run.five, Latencies::mean)),
         ("distant seat", distant.join("\n")),
     ];
-    Record::new(tables, &[&run.three, &run.five, &run.distant].map(|rows| rows.faults.clone()).concat())
+    Blocks::new(tables, &[&run.three, &run.five, &run.distant].map(|rows| rows.faults.clone()).concat())
 }
 
-pub(crate) fn failover(run: &Failovers) -> Record {
+pub(super) fn failover(run: &Failovers) -> Blocks {
     let mut table = Table::new(["holder", "after `kill -9`, s", "after SIGSTOP, s"]);
     for (title, rounds) in &run.rows {
         let cell = |signal: usize| Spread::of(rounds.iter().map(|times| times[signal].as_secs_f64()));
         table.add(title, [0, 1].map(|signal| cell(signal).map(spread)));
     }
-    Record::new([("failover", table.render())], &run.faults)
+    Blocks::new([("failover", table.render())], &run.faults)
 }
 
 #[cfg(test)]
@@ -217,7 +218,7 @@ mod tests {
         let ratios = |table: &str| -> Vec<String> {
             table.lines().skip(2).map(|row| row.split('|').nth(3).unwrap().trim().to_owned()).collect()
         };
-        assert_eq!(ratios(&servers(&results).blocks["gets"]), ["–", "4.00 (4.00–4.00)", "–"]);
-        assert_eq!(ratios(&connections(&results).blocks["connections"]), ["–", "0.750 (0.750–0.750)"]);
+        assert_eq!(ratios(&servers(&results).texts["gets"]), ["–", "4.00 (4.00–4.00)", "–"]);
+        assert_eq!(ratios(&connections(&results).texts["connections"]), ["–", "0.750 (0.750–0.750)"]);
     }
 }

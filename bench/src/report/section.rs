@@ -1,7 +1,7 @@
 //! The report of one benchmark.
 
+use super::blocks::Blocks;
 use super::markdown::Table;
-use super::record::Record;
 
 pub(crate) struct Section {
     pub(super) title: &'static str,
@@ -20,7 +20,7 @@ impl Section {
     }
 
     /// The section as a block of the page.
-    pub(crate) fn record(&self, name: &str) -> Record {
-        Record::new([(name, self.body())], &self.faults)
+    pub(super) fn block(&self, name: &'static str) -> Blocks {
+        Blocks::new([(name, self.body())], &self.faults)
     }
 }

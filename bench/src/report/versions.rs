@@ -3,23 +3,32 @@
 use std::process::Command;
 
 use xtask::run::output;
-use xtask::tools::{ETCD, NODE, REDIS, Tool, ZOOKEEPER};
+use xtask::tools::{CHROMIUM, ETCD, FIREFOX, NODE, REDIS, Tool, ZOOKEEPER};
 
-use crate::args::Part;
+use crate::record::Measured;
 
 /// The software that a part runs besides PaxosKV.
-pub(super) fn versions(part: Part) -> Vec<String> {
-    let etcd = || format!("etcd {}", version(ETCD, "--version"));
+pub(super) fn versions(measured: &Measured) -> Vec<String> {
+    use Measured::*;
+    let named = |name: &str, tool| format!("{name} {}", version(tool, "--version"));
+    let etcd = || named("etcd", ETCD);
     let zookeeper = || format!("ZooKeeper {}", version(ZOOKEEPER, "version"));
-    match part {
-        Part::Servers => vec![etcd(), zookeeper(), format!("Redis {}", version(REDIS, "--version"))],
-        Part::Regions => vec![etcd(), zookeeper(), format!("Node.js {}", version(NODE, "--version"))],
-        Part::Stall | Part::Failover | Part::Contention => vec![etcd(), zookeeper()],
-        Part::Listings | Part::Connected => vec![etcd()],
-        Part::Libraries => {
+    match measured {
+        Servers(_) => vec![etcd(), zookeeper(), named("Redis", REDIS)],
+        Regions(_) => vec![etcd(), zookeeper(), named("Node.js", NODE)],
+        Stall(_) | Failover(_) | Contention(_) => vec![etcd(), zookeeper()],
+        Listings(_) | Connected(_) | HandOvers(_) => vec![etcd()],
+        Libraries(_) => {
             vec![format!("openraft {}", locked("openraft")), format!("OmniPaxos {}", locked("omnipaxos"))]
         }
-        Part::Connections | Part::Large | Part::Faults | Part::Sessions => Vec::new(),
+        Hiqlite(run) | Builds(run) => {
+            let others = run.versions.iter().filter(|(name, _)| *name != "paxoskv");
+            others.map(|(name, version)| format!("{name} {version}")).collect()
+        }
+        Devices(_) => vec![named("Chromium", CHROMIUM), named("Firefox", FIREFOX)],
+        IdleTabs(_) => vec![named("Chromium", CHROMIUM)],
+        Connections(_) | Large(_) | Faults(_) | Sessions(_) | Maintenance(_) | Clients(_) | NewNames(_)
+        | Failed(_) => Vec::new(),
     }
 }
 

@@ -1,9 +1,10 @@
 //! The names of systems on the command line and in tables.
 
 use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
 
 /// A system or a baseline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
 pub(crate) enum Name {
     /// PaxosKV, three processes, linked over WebSocket, on disk
     Ws,

@@ -77,9 +77,8 @@ mod measure {
         };
         window.rate = () => count / (performance.now() - start) * 1000;";
 
-    /// What ten tabs cost that have joined a cluster and make no calls.
+    /// What ten tabs cost that have joined a cluster and make no calls. Prints a line of JSON for each import.
     pub(super) fn idle() {
-        println!("Chromium: ten idle tabs");
         for (name, module) in [("paxoskv", "/pkg/paxoskv.js"), ("paxoskv/lite", "/pkg/lite.js")] {
             // A reused browser may still be cleaning up after its earlier tabs.
             let (browser, site) = (Browser::with(Kind::Chromium, &[]), Site::new());
@@ -96,13 +95,9 @@ mod measure {
             }
             // The driver has shown each tab in turn, which the browser takes a moment to finish.
             std::thread::sleep(SAMPLE / 2);
-            let samples: Option<Vec<f64>> = (0..3).map(|_| cpu_percent(&browser)).collect();
-            let cpu = samples.map_or("unknown".to_owned(), |mut all| {
-                all.sort_by(f64::total_cmp);
-                format!("{:.1} ({:.1}–{:.1}) % of a core", all[1], all[0], all[2])
-            });
+            let cpu: Vec<f64> = (0..3).filter_map(|_| cpu_percent(&browser)).collect();
             let messages: f64 = tabs.iter().map(|tab| tab.run("return rate()").as_f64().unwrap()).sum();
-            println!("  {name}: {messages:.0} messages/s, CPU {cpu}");
+            println!("{}", json!({ "import": name, "messages_per_second": messages, "cpu": cpu }));
         }
     }
 
@@ -207,6 +202,7 @@ mod measure {
     }
 
     pub(super) fn all() {
+        println!("Chromium: ten idle tabs, with CPU in % of a core");
         idle();
         for kind in [Kind::Chromium, Kind::Firefox] {
             println!("{kind:?}:");

@@ -1,12 +1,9 @@
-//! The page's section about devices. It is measured and published apart from the others.
+//! The page's tables about devices and tabs.
 
+use super::blocks::Blocks;
 use super::markdown::{Table, spread};
-use crate::parts::Timing;
+use crate::parts::{IdleTabs, Timing};
 use crate::results::Spread;
-
-pub(super) const TITLE: &str = "Devices";
-
-const TEMPLATE: &str = include_str!("devices.template");
 
 /// Each row's timing and title.
 const ROWS: [(&str, &str); 7] = [
@@ -19,7 +16,7 @@ const ROWS: [(&str, &str); 7] = [
     ("put", "mean put latency"),
 ];
 
-pub(super) fn section(timings: &[Timing], provenance: &str) -> String {
+pub(super) fn devices(timings: &[Timing]) -> Blocks {
     let mut table = Table::new(["", "direct, ms", "UDP blocked, ms", "ratio"]);
     for (name, title) in ROWS {
         let times = |is_relayed| {
@@ -32,23 +29,27 @@ pub(super) fn section(timings: &[Timing], provenance: &str) -> String {
         let cells = [Spread::of(times(false)), Spread::of(times(true)), Spread::of(ratios)];
         table.add(title, cells.map(|cell| cell.map(spread)));
     }
-    TEMPLATE.replace("{table}\n", &table.render()).replace("{provenance}\n", provenance.trim_end())
+    Blocks::new([("devices", table.render())], &[])
+}
+
+pub(super) fn idle_tabs(runs: &[IdleTabs]) -> Blocks {
+    let mut table = Table::new(["import", "messages/s", "CPU, % of a core"]);
+    for run in runs {
+        let cpu = Spread::of(run.cpu.iter().copied()).map(spread);
+        table.add(&format!("`{}`", run.import), [Some(format!("{:.0}", run.messages_per_second)), cpu]);
+    }
+    Blocks::new([("idle tabs", table.render())], &[])
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::page::place;
     use super::*;
 
     #[test]
-    fn replaces_only_its_own_section() {
+    fn ratios_compare_timings_of_one_round() {
         let put = |(is_relayed, ms)| Timing { name: "put".to_owned(), is_relayed, ms };
-        let new = section(&[(false, 2.0), (true, 6.0), (false, 4.0), (true, 4.0)].map(put), "\nOn Monday.\n");
-        assert!(new.contains("| 3.00 (2.00–4.00) | 5.00 (4.00–6.00) | 2.00 (1.00–3.00) |"), "{new}");
-        assert!(new.ends_with("\n\nOn Monday."), "{new}");
-        let mut page = "## Puts\n\n1\n\n## Devices\n\n2\n\n## Method\n\n3\n".to_owned();
-        page.replace_range(place(&page, TITLE).unwrap(), &new);
-        assert_eq!(page, format!("## Puts\n\n1\n\n{new}\n\n## Method\n\n3\n"));
-        assert_eq!(page[place(&page, TITLE).unwrap()], new);
+        let table =
+            &devices(&[(false, 2.0), (true, 6.0), (false, 4.0), (true, 4.0)].map(put)).texts["devices"];
+        assert!(table.contains("| 3.00 (2.00–4.00) | 5.00 (4.00–6.00) | 2.00 (1.00–3.00) |"), "{table}");
     }
 }
