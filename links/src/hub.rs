@@ -24,6 +24,8 @@ pub struct Hub<T> {
     outstanding: Arc<Outstanding>,
     /// The number of incoming connections refused.
     turned_away: AtomicU64,
+    /// The number of links closed for invalid input.
+    invalid: AtomicU64,
     leaving: AtomicBool,
     links: Mutex<HashMap<LinkId, Entry<T>>>,
     last_link: AtomicU64,
@@ -58,6 +60,7 @@ impl<T> Hub<T> {
             inbox,
             outstanding: Arc::default(),
             turned_away: AtomicU64::new(0),
+            invalid: AtomicU64::new(0),
             leaving: AtomicBool::new(false),
             links: Mutex::default(),
             last_link: AtomicU64::new(0),
@@ -200,6 +203,14 @@ impl<T> Hub<T> {
             _ => None,
         };
         Goodbye::closing(closing, kept)
+    }
+
+    /// Logs, with rate limiting, that a link is closed for invalid input. Otherwise it would reconnect without a trace.
+    pub(crate) fn log_invalid(&self, link: LinkId, reason: &str) {
+        let count = self.invalid.fetch_add(1, Ordering::Relaxed) + 1;
+        if is_worth_logging(count) {
+            tracing::warn!(link = link.0, reason, count, "closing a link");
+        }
     }
 
     /// Counts a refused incoming connection and logs it, with rate limiting.

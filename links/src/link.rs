@@ -160,7 +160,10 @@ async fn read_all<T>(hub: &Hub<T>, link: LinkId, outbox: &Outbox, reader: &mut i
                 let _ = timeout(hub.settings.flush_timeout, reader.drain()).await;
                 return (LinkEnd::ClosedThere(code, reason), None);
             }
-            Incoming::Invalid(goodbye) => return (LinkEnd::Broken(goodbye.reason.clone()), Some(goodbye)),
+            Incoming::Invalid(goodbye) => {
+                hub.log_invalid(link, &goodbye.reason);
+                return (LinkEnd::Broken(goodbye.reason.clone()), Some(goodbye));
+            }
             Incoming::Broken(reason) => return (LinkEnd::Broken(reason), None),
         }
     }

@@ -19,7 +19,7 @@ mod voting;
 
 use std::time::Duration;
 
-use tracing::debug;
+use tracing::{debug, warn};
 
 use crate::replica::runtime::{
     Context, Event, FRAME, Identity, MAX_WAITING, Outbox, PartHeader, Parts, Timer,
@@ -327,7 +327,9 @@ impl Peers {
     ) -> Result<Option<Vec<u8>>, String> {
         let Some(from) = self.links.get_mut(&link) else { return Ok(None) };
         from.parts.since = cx.now;
-        let message = from.parts.add(header, bytes, cx.settings.max_frame)?;
+        let message = from.parts.add(header, bytes, cx.settings.max_frame).inspect_err(|reason| {
+            warn!(reason, "closing a link: raise max_frame on this node to that of its peers");
+        })?;
         let waiting: usize = self.links.values().map(|link| link.parts.len()).sum();
         if waiting > MAX_WAITING.max(2 * cx.settings.max_frame) {
             // To limit memory, drop the message that has waited longest for its next part.
