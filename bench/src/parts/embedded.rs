@@ -11,6 +11,8 @@ use xtask::run::{cargo, root};
 use super::rounds::Rounds;
 use crate::servers::tied;
 
+const TARGET: &str = "bench/embedded/target";
+
 /// What the application's driver prints.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Embedded {
@@ -31,6 +33,7 @@ pub(crate) struct Sampled {
 
 /// Writes, locks, a frozen process and memory.
 pub(crate) fn embedded(rounds: Rounds) -> Result<Embedded> {
+    compile("--workspace")?;
     drive(&[
         "run",
         "--best-cases",
@@ -41,13 +44,17 @@ pub(crate) fn embedded(rounds: Rounds) -> Result<Embedded> {
 
 /// The time and the size of a clean build with each library.
 pub(crate) fn builds() -> Result<Embedded> {
+    compile("--package=embedded-driver")?;
     drive(&["build"])
 }
 
+fn compile(packages: &str) -> Result<()> {
+    let manifest = "--manifest-path=bench/embedded/Cargo.toml";
+    cargo(&["build", "--release", "--locked", manifest, "--target-dir", TARGET, packages]).map_err(Error::msg)
+}
+
 fn drive(arguments: &[&str]) -> Result<Embedded> {
-    let (manifest, target) = ("--manifest-path=bench/embedded/Cargo.toml", "bench/embedded/target");
-    cargo(&["build", "--release", "--locked", manifest, "--target-dir", target]).map_err(Error::msg)?;
-    let mut driver = tied(root().join(target).join("release/embedded-driver"));
+    let mut driver = tied(root().join(TARGET).join("release/embedded-driver"));
     let output = driver.args(arguments).current_dir(root()).stderr(Stdio::inherit()).output()?;
     ensure!(output.status.success(), "the driver in bench/embedded failed: {}", output.status);
     Ok(serde_json::from_slice(&output.stdout)?)
