@@ -12,6 +12,15 @@ use crate::tools::{MUSL_GCC, READELF};
 /// The size limit of the Linux binary, in bytes.
 const LARGEST: u64 = 26_000_000;
 
+/// These make the Linux binary smaller and no slower.
+const LINUX_FLAGS: &[&str] = &[
+    // Generic functions often compile to the same code, which GNU ld cannot merge. This linker comes with Rust.
+    "-Clinker=rust-lld",
+    "-Clink-arg=--icf=all",
+    // The static binary applies its own relocations, so it needs no support from the system.
+    "-Clink-arg=-zpack-relative-relocs",
+];
+
 /// Shells, and the file names that they look for.
 const COMPLETIONS: [(&str, &str); 5] = [
     ("bash", "paxoskv.bash"),
@@ -24,9 +33,8 @@ const COMPLETIONS: [(&str, &str); 5] = [
 pub(super) fn build(directory: &Path) -> Result<(), String> {
     let triple = install_target()?;
     let build = ["rustc", "--locked", "--release", "-p", "paxoskv", "--bin", "paxoskv", "--target", &triple];
-    // This saves a megabyte. The static binary applies its own relocations, so it needs no support from the system.
-    let packed = cfg!(target_os = "linux").then_some("-Clink-arg=-Wl,-z,pack-relative-relocs");
-    cargo(&[&build[..], &["--"], packed.as_slice()].concat())?;
+    let flags = if cfg!(target_os = "linux") { LINUX_FLAGS } else { &[] };
+    cargo(&[&build[..], &["--"], flags].concat())?;
 
     let (staging, name) = (target().join("archive"), format!("paxoskv-{VERSION}-{triple}"));
     empty_directory(&staging)?;
