@@ -21,7 +21,7 @@ use crate::systems::Name;
     max_term_width = 100,
     after_help = "\
 Without a command, this measures all --parts, saves their results in bench/results, and generates \
-docs/benchmarks.md. That takes about an hour and a half. The other benchmarks only print their results; `soak`, \
+docs/benchmarks.md. That takes about two hours. The other benchmarks only print their results; `soak`, \
 `names` and `revisions` check for leaks. Missing systems are installed with apt-get.\n\n\
 `cargo xtask bench browser` measures tabs of real headless browsers, and `cargo xtask bench instances` \
 compares `paxoskv/node` with redlock."

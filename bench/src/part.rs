@@ -55,7 +55,8 @@ impl Part {
     pub(crate) fn turn(self) -> Option<Duration> {
         use Part::*;
         let seconds = match self {
-            Servers | Connections | Listings | Large | Hiqlite => 5,
+            Servers | Connections | Listings | Large => 10,
+            Hiqlite => 5,
             Libraries | Stall | Faults | Contention | HandOvers | Sessions => 3,
             // Its clients mostly wait for the delay, which does not vary.
             Regions => 1,
