@@ -12,7 +12,7 @@ use crate::tools::{MUSL_GCC, READELF};
 /// The size limit of the Linux binary, in bytes.
 const LARGEST: u64 = 26_000_000;
 
-/// These make the Linux binary smaller and no slower.
+/// These make the Linux binary smaller.
 const LINUX_FLAGS: &[&str] = &[
     // Generic functions often compile to the same code, which GNU ld cannot merge. This linker comes with Rust.
     "-Clinker=rust-lld",
