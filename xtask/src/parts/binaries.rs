@@ -88,7 +88,8 @@ const PLAIN: &str = "plain-binaries.jsonl";
 
 /// Builds all tests and examples of the workspace, and `paxoskv`.
 pub(super) fn build() -> Result<(), String> {
-    let tests = messages(&["test", "--workspace", "--no-run", "--lib", "--bins", "--test", "*"])?;
+    let targets = ["--lib", "--bins", "--test=*", "--example=paxoskv-bench"];
+    let tests = messages(&[&["test", "--workspace", "--no-run"], &targets[..]].concat())?;
     // `cargo test --example` would make a test of an example.
     let examples = messages(&["build", "--workspace", "--profile", "test", "--example", "*"])?;
     write(&target().join(ALL), tests + &examples)?;
@@ -144,8 +145,8 @@ fn built(message: &str) -> Option<Binary> {
     let path = message["executable"].as_str()?.into();
     let target = &message["target"];
     let kind = match target["kind"][0].as_str()? {
-        "example" => Kind::Example,
         _ if message["profile"]["test"] == true => Kind::Test,
+        "example" => Kind::Example,
         "bin" => Kind::Program,
         _ => return None,
     };
@@ -169,6 +170,7 @@ mod tests {
         assert_eq!(kind("lib", true), Some(Kind::Test));
         assert_eq!(kind("bin", true), Some(Kind::Test));
         assert_eq!(kind("bin", false), Some(Kind::Program));
+        assert_eq!(kind("example", true), Some(Kind::Test));
         assert_eq!(kind("example", false), Some(Kind::Example));
         assert_eq!(kind("custom-build", false), None);
         assert_eq!(built(&message("lib", false, "null")), None);
