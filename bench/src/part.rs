@@ -10,8 +10,6 @@ use clap::ValueEnum;
 pub(crate) enum Part {
     /// Puts, swaps and gets beside etcd, ZooKeeper and Redis
     Servers,
-    /// Separate observers against a shared one
-    Connections,
     /// Listings of a prefix, beside etcd
     Listings,
     /// CPU and memory for 1,000 clients with a key and a watch, beside etcd
@@ -55,7 +53,7 @@ impl Part {
     pub(crate) fn turn(self) -> Option<Duration> {
         use Part::*;
         let seconds = match self {
-            Servers | Connections | Listings | Large => 10,
+            Servers | Listings | Large => 10,
             Hiqlite => 5,
             Libraries | Stall | Faults | Contention | HandOvers | Sessions => 3,
             // Its clients mostly wait for the delay, which does not vary.

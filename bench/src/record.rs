@@ -26,7 +26,6 @@ pub(crate) struct Record {
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Measured {
     Servers(Results),
-    Connections(Results),
     Listings(Results),
     Connected(Rows<Upkeep>),
     Large(Large),

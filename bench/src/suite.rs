@@ -86,7 +86,7 @@ fn flags(rounds: Rounds, stored: u64) -> [String; 4] {
 /// An upper bound that only a hung part reaches.
 fn time_limit(part: Part, rounds: Rounds, stored: u64) -> Duration {
     let (turns, setup_seconds) = match part {
-        Part::Servers => (20, 60),
+        Part::Servers => (21, 120),
         Part::Contention => (45, 120),
         Part::Regions => (8, 240),
         Part::Stall => (8, 90),
@@ -122,7 +122,6 @@ async fn measure(part: Part, site: &Site, rounds: Rounds, stored: u64) -> Result
     let compare = |groups| comparison::compare(site, groups, rounds);
     Ok(match part {
         Part::Servers => Measured::Servers(compare(comparison::SERVERS).await),
-        Part::Connections => Measured::Connections(compare(comparison::CONNECTIONS).await),
         Part::Listings => Measured::Listings(compare(comparison::LISTINGS).await),
         Part::Connected => Measured::Connected(parts::connected(site, rounds.count).await?),
         Part::Libraries => Measured::Libraries(compare(comparison::LIBRARIES).await),

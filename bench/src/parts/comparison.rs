@@ -8,14 +8,13 @@ use crate::systems::Name::{
     self, Append, Etcd, EtcdLeader, Memory, Omnipaxos, Openraft, Redis, Separate, Ws, Zookeeper,
     ZookeeperLeader,
 };
-use crate::systems::{SEPARATE_CLIENTS, start};
+use crate::systems::start;
 
 /// A workload, and the systems that take turns with it.
 pub(crate) type Group = (Workload, &'static [Name]);
 
 pub(crate) const ONE_PUT: Workload = Workload::new(Op::Put, 1);
 pub(crate) const PUTS: Workload = Workload::new(Op::Put, 128);
-pub(crate) const SEPARATE_PUTS: Workload = Workload::new(Op::Put, 2 * SEPARATE_CLIENTS);
 pub(crate) const SWAPS: Workload = Workload::new(Op::Swap, 128);
 pub(crate) const GETS: Workload = Workload::new(Op::GetMutable, 128);
 pub(crate) const CACHED_GETS: Workload = Workload::new(Op::GetLearned, 128);
@@ -24,13 +23,12 @@ pub(crate) const LONG_LISTS: Workload = Workload::new(Op::LONG_LIST, 16);
 
 pub(crate) const SERVERS: &[Group] = &[
     (ONE_PUT, &[Ws, EtcdLeader, ZookeeperLeader, Redis, Append]),
-    (PUTS, &[Ws, Etcd, EtcdLeader, Zookeeper, ZookeeperLeader, Redis]),
+    (PUTS, &[Ws, Separate, Etcd, EtcdLeader, Zookeeper, ZookeeperLeader, Redis]),
     (SWAPS, &[Ws, EtcdLeader, ZookeeperLeader]),
     (GETS, &[Ws, EtcdLeader, ZookeeperLeader, Redis]),
     (CACHED_GETS, &[Ws]),
 ];
 pub(crate) const LISTINGS: &[Group] = &[(SHORT_LISTS, &[Ws, EtcdLeader]), (LONG_LISTS, &[Ws, EtcdLeader])];
-pub(crate) const CONNECTIONS: &[Group] = &[(SEPARATE_PUTS, &[Ws, Separate])];
 pub(crate) const LIBRARIES: &[Group] = &[(PUTS, &[Memory, Openraft, Omnipaxos])];
 
 /// Starts and warms up the systems once, and measures each group on them.

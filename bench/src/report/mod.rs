@@ -64,7 +64,6 @@ fn generate() -> Result<[(&'static str, String); 3]> {
 pub(crate) fn blocks(measured: &Measured) -> Blocks {
     match measured {
         Measured::Servers(results) => published::servers(results),
-        Measured::Connections(results) => published::connections(results),
         Measured::Listings(results) => published::listings(results),
         Measured::Connected(run) => published::connected(run),
         Measured::Large(run) => published::large(run),

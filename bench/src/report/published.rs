@@ -4,7 +4,7 @@ use super::blocks::Blocks;
 use super::markdown::{Table, callers, count, mebibytes, range, spread};
 use crate::load::{Latencies, Op, Timeline, Workload};
 use crate::parts::comparison::{
-    CACHED_GETS, GETS, LONG_LISTS, ONE_PUT, PUTS, SEPARATE_PUTS, SHORT_LISTS, SWAPS,
+    CACHED_GETS, GETS, LONG_LISTS, ONE_PUT, PUTS, SHORT_LISTS, SWAPS,
 };
 use crate::parts::{CLIENT_KINDS, FAULT_OPS, Failovers, Large, Regions, Rows, Sample, Upkeep};
 use crate::results::{Measure, P50_MS, P99_MS, RATE, Results, Spread};
@@ -83,11 +83,6 @@ pub(super) fn servers(results: &Results) -> Blocks {
     }
     let tables = [("puts", puts), ("one client", one), ("swaps", swaps), ("gets", gets)];
     Blocks::new(tables.map(|(name, table)| (name, table.render())), &results.faults)
-}
-
-pub(super) fn connections(results: &Results) -> Blocks {
-    let table = throughput(results, SEPARATE_PUTS, Ratio::ToShared, &DETAILS);
-    Blocks::new([("connections", table.render())], &results.faults)
 }
 
 pub(super) fn listings(results: &Results) -> Blocks {
@@ -210,8 +205,8 @@ mod tests {
             (GETS, Name::Ws, 800.0),
             (GETS, Name::Redis, 200.0),
             (CACHED_GETS, Name::Ws, 9000.0),
-            (SEPARATE_PUTS, Name::Ws, 400.0),
-            (SEPARATE_PUTS, Name::Separate, 300.0),
+            (PUTS, Name::Ws, 400.0),
+            (PUTS, Name::Http, 300.0),
         ] {
             results.add(workload, name, Ok(Figures { count: 1, per_second, ..Figures::default() }));
         }
@@ -219,6 +214,7 @@ mod tests {
             table.lines().skip(2).map(|row| row.split('|').nth(3).unwrap().trim().to_owned()).collect()
         };
         assert_eq!(ratios(&servers(&results).texts["gets"]), ["–", "4.00 (4.00–4.00)", "–"]);
-        assert_eq!(ratios(&connections(&results).texts["connections"]), ["–", "0.750 (0.750–0.750)"]);
+        let to_shared = throughput(&results, PUTS, Ratio::ToShared, &DETAILS).render();
+        assert_eq!(ratios(&to_shared), ["–", "0.750 (0.750–0.750)"]);
     }
 }

@@ -27,7 +27,7 @@ pub(super) fn versions(measured: &Measured) -> Vec<String> {
         }
         Devices(_) => vec![named("Chromium", CHROMIUM), named("Firefox", FIREFOX)],
         IdleTabs(_) => vec![named("Chromium", CHROMIUM)],
-        Connections(_) | Large(_) | Faults(_) | Sessions(_) | Maintenance(_) | Clients(_) | NewNames(_)
+        Large(_) | Faults(_) | Sessions(_) | Maintenance(_) | Clients(_) | NewNames(_)
         | Failed(_) => Vec::new(),
     }
 }
