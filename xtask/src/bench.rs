@@ -1,5 +1,7 @@
 //! The benchmarks in `bench`.
 
+use std::process::Command;
+
 use crate::package;
 use crate::run::{cargo_command, command, run};
 use crate::tools::{BROWSERS, NODE, NPM, PROTOC, REDIS, setup};
@@ -39,5 +41,13 @@ fn instances() -> Result<(), String> {
 fn browser(args: &[String]) -> Result<(), String> {
     setup::tools(BROWSERS)?;
     package::build()?;
-    run(cargo_command().args(["run", "--locked", "-q", "-p", "paxoskv-browsers", "--"]).args(args))
+    run(browser_command().args(args))
+}
+
+/// The command that builds and runs the benchmark of tabs.
+pub fn browser_command() -> Command {
+    let mut command = cargo_command();
+    command.args(["run", "--locked", "--quiet", "--package=xtask", "--features=browsers"]);
+    command.args(["--bin=bench_browser", "--"]);
+    command
 }
