@@ -1,9 +1,7 @@
-//! Starts real processes and network namespaces for the tests in `tests/e2e`, and checks their histories.
+//! Starts real processes and network namespaces for the tests in `tests/e2e`.
 
 #[cfg(unix)]
 pub mod guide;
-#[cfg(unix)]
-pub mod history;
 pub mod http;
 #[cfg(target_os = "linux")]
 pub mod network;
