@@ -5,8 +5,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 
 use super::function_order;
-use crate::files::{copy, failed, write};
-use crate::run::{command, run};
+use crate::files::{copy, failed, read, write};
+use crate::run::{command, root, run};
 use crate::tools::npm;
 use crate::tools::{NODE, NPM};
 
@@ -27,9 +27,6 @@ const OPTIONS: &[&str] = &[
 const SORTING: &[&str] =
     &["--optimize-level=2", "--shrink-level=2", "--reorder-functions-by-name", "--strip-target-features"];
 
-/// What else the result depends on.
-const TOOLS: [&str; 2] = [include_str!("../../../web/package-lock.json"), include_str!("function_order.rs")];
-
 /// Whether Node.js and npm are installed, which `wasm-opt` needs.
 pub(crate) fn is_available() -> bool {
     NODE.find().is_some() && NPM.find().is_some()
@@ -37,8 +34,9 @@ pub(crate) fn is_available() -> bool {
 
 /// Shrinks a file in place. That is slow, so the last result is cached beside it.
 pub(crate) fn shrink(file: &Path) -> Result<(), String> {
+    let tools = [&*read(&root().join("web/package-lock.json"))?, include_str!("function_order.rs")];
     let mut hasher = DefaultHasher::new();
-    (fs::read(file).map_err(failed(file))?, OPTIONS, SORTING, TOOLS).hash(&mut hasher);
+    (fs::read(file).map_err(failed(file))?, OPTIONS, SORTING, tools).hash(&mut hasher);
     let key = hasher.finish().to_string();
     let (cached, cached_key) = (file.with_extension("shrunk"), file.with_extension("key"));
     if !fs::read_to_string(&cached_key).is_ok_and(|found| found == key) {
