@@ -157,8 +157,8 @@ mod tests {
     #[test]
     fn detects_a_downgrade() {
         let package = |version| format!("[[package]]\nname = \"a\"\nversion = \"{version}\"\n\n");
-        assert_eq!(check_versions(&package("1.2.0"), &(package("1.2.0") + &package("2.0.0"))), Ok(()));
-        assert!(check_versions(&package("1.2.0"), &(package("1.1.0") + &package("2.0.0"))).is_err());
+        assert_eq!(check_versions(&package("1.2.0"), &["1.2.0", "2.0.0"].map(package).concat()), Ok(()));
+        assert!(check_versions(&package("1.2.0"), &["1.1.0", "2.0.0"].map(package).concat()).is_err());
     }
 
     #[test]

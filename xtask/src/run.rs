@@ -128,7 +128,7 @@ pub(crate) fn run_tests(command: &mut Command) -> Result<(), String> {
     let next = || chunks.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
     let output: Vec<u8> = std::iter::from_fn(next).flatten().collect();
     took(&shown, begun);
-    check_status(&shown, ended).map_err(|error| error + &panics(&output))
+    check_status(&shown, ended).map_err(|error| error + panics(&output).as_str())
 }
 
 /// Prints without waiting for the end of a line, which may name a test that hangs.
@@ -152,7 +152,7 @@ pub(crate) fn run_captured(command: &mut Command) -> Result<(), String> {
     }
     took(&shown, begun);
     let panics = output.as_ref().map(|output| panics(&output.stdout)).unwrap_or_default();
-    check_status(&shown, output.map(|output| output.status)).map_err(|error| error + &panics)
+    check_status(&shown, output.map(|output| output.status)).map_err(|error| error + panics.as_str())
 }
 
 /// The start of a test binary's report of failures. It goes into the summary, because CI may show only a log's end.

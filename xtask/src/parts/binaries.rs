@@ -92,7 +92,7 @@ pub(super) fn build() -> Result<(), String> {
     let tests = messages(&[&["test", "--workspace", "--no-run"], &targets[..]].concat())?;
     // `cargo test --example` would make a test of an example.
     let examples = messages(&["build", "--workspace", "--profile", "test", "--example", "*"])?;
-    write(&target().join(ALL), tests + &examples)?;
+    write(&target().join(ALL), [tests, examples].concat())?;
     write(&target().join(PLAIN), messages(&["test", "--no-run"])?)?;
     let all = all()?;
     match of_plain_cargo_test()?.iter().find(|binary| !all.contains(binary)) {

@@ -238,7 +238,7 @@ fn reports_failed_and_incomplete_renewals() {
     until("a warning", || status().contains("seat 1: keeping the previous certificate").then_some(()));
     fs::write(&issued.cert, &own).unwrap();
     cluster.node(1).logs("lacks an intermediate certificate");
-    fs::write(&issued.cert, own + &middle).unwrap();
+    fs::write(&issued.cert, [own, middle].concat()).unwrap();
     until("no warning", || status().trim_end().ends_with("seat 1  self").then_some(()));
 }
 
