@@ -5,9 +5,10 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 use std::process::Command;
 use std::sync::{LazyLock, Mutex};
 
-use crate::history::{self, future};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
+
+use crate::history::{self, future};
 
 const BARE: &str = include_str!("bare.html");
 
