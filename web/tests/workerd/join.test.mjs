@@ -41,7 +41,8 @@ for (const start of CLUSTERS) {
   }
 
   test(`${start.name}: instances fit in memory and are freed after leave, a disconnect or a reset`, async (t) => {
-    const { probe } = await start();
+    // Code that V8 has optimised retains the instances that it was compiled for, and their number depends on timing.
+    const { probe } = await start({ v8Flags: ["--no-opt", "--no-maglev"] });
     const seats = (await probe.do("collect")).length;
     const memory = await fiftyAtOnce(probe);
     t.diagnostic(`${memory} bytes of WebAssembly memory`);

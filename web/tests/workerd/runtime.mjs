@@ -71,11 +71,11 @@ export class Runtime {
   #child;
 
   constructor(bundled, settings = {}) {
-    this.settings = { bundled, date: "2026-12-01", flags: [], env: {}, sql: true, ...settings };
+    this.settings = { bundled, date: "2026-12-01", flags: [], v8Flags: [], env: {}, sql: true, ...settings };
   }
 
   #configuration() {
-    const { bundled, date, flags, env, sql } = this.settings;
+    const { bundled, date, flags, v8Flags, env, sql } = this.settings;
     const text = JSON.stringify;
     const module = (name, kind) => `(name = "${name}", ${kind} = embed "${bundled.replace(root, "..")}/${name}")`;
     const files = readdirSync(bundled, { recursive: true }).filter((name) => /\.(js|wasm)$/.test(name));
@@ -84,7 +84,7 @@ export class Runtime {
     const variables = Object.entries(env).map(([name, value]) => `(name = "${name}", json = ${text(text(value))})`);
     return `using Workerd = import "/workerd/workerd.capnp";
       const config :Workerd.Config = (
-        v8Flags = ["--expose-gc"],
+        v8Flags = ${text(["--expose-gc", ...v8Flags])},
         sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")],
         services = [
           (name = "disk", disk = (path = "store", writable = true)),
