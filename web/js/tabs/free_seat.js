@@ -13,6 +13,9 @@ const SEATING_FACTOR = 4;
 /** For how long another device has to be in the same seat. A founding that is under way ends before. */
 const CERTAIN = 2_000;
 
+/** The lock under which a device starts to wait for a seat that the cluster has yet to get. */
+const TURN = "paxoskv/free-seat";
+
 /** `join` joins with the caller's options and some more. */
 export async function joinFreeSeat(join, plan, signal, timeout = 0) {
   const members = [];
@@ -27,24 +30,60 @@ export async function joinFreeSeat(join, plan, signal, timeout = 0) {
 async function findSeat(join, { sizeByTicket }, signal, timeout) {
   const observer = await join({ seat: [] });
   const started = performance.now();
-  const { cluster, clusterSize, seats } = await observer.status({ timeout: Math.max(PATIENCE, timeout), signal });
+  const first = await observer.status({ timeout: Math.max(PATIENCE, timeout), signal });
   const patience = Math.max(PATIENCE, Math.ceil(SEATING_FACTOR * (performance.now() - started)));
-  const free = seats.filter(({ seat, state }) => state === "empty" && seat <= clusterSize).map(({ seat }) => seat);
-  // In seat 1 this device could not vote on the bootstrap, and the founder may only be restarting.
-  if (free[0] === 1 && !seats.some(({ store }) => store)) free.push(free.shift());
-  // A cluster gets the seats that its ticket says, and one of one seat two more, when there are devices for them.
-  const size = sizeByTicket ? Math.max(sizeByTicket, clusterSize === 1 ? 3 : 0) : 0;
-  const later = seatsUpTo(size).filter((seat) => !find(seats, seat));
-  // One that this device has had is lost in the eyes of the others.
-  for (const seat of new Set([...(await seatsBefore(cluster)), ...free, ...later])) {
-    const joined = await join({ clusterSize, seat });
-    if (await keeps(observer, joined, seat, signal, patience)) {
-      await observer.leave();
-      return joined;
+  const tried = new Set();
+  async function take({ clusterSize }, seats) {
+    for (const seat of seats) {
+      if (tried.has(seat)) continue;
+      tried.add(seat);
+      const joined = await join({ clusterSize, seat });
+      if (await keeps(observer, joined, seat, signal, patience)) return joined;
+      await joined.leave();
     }
-    await joined.leave();
   }
-  return observer;
+  async function takeAny() {
+    const status = await observer.status({ timeout: patience, signal }).catch(() => first);
+    return take(status, [...emptySeats(status), ...laterSeats(status, sizeByTicket)]);
+  }
+  // One that this device has had is lost in the eyes of the others.
+  let joined = await take(first, [...(await seatsBefore(first.cluster)), ...emptySeats(first)]);
+  const { length } = laterSeats(first, sizeByTicket);
+  if (!joined && length > 0) joined = await inTurn(observer, first, { timeout: length * patience, signal }, takeAny);
+  if (!joined) return observer;
+  await observer.leave();
+  return joined;
+}
+
+function emptySeats({ clusterSize, seats }) {
+  const empty = seats.filter(({ seat, state }) => state === "empty" && seat <= clusterSize).map(({ seat }) => seat);
+  // In seat 1 this device could not vote on the bootstrap, and the founder may only be restarting.
+  if (empty[0] === 1 && !seats.some(({ store }) => store)) empty.push(empty.shift());
+  return empty;
+}
+
+/** A cluster gets the seats that its ticket says, and one of one seat two more, when there are devices for them. */
+function laterSeats({ clusterSize, seats }, sizeByTicket) {
+  const size = sizeByTicket ? Math.max(sizeByTicket, clusterSize === 1 ? 3 : 0) : 0;
+  return seatsUpTo(size).filter((seat) => !find(seats, seat));
+}
+
+/**
+ * Runs `task` once, on one device at a time. If two waited under one number, the cluster would give one of them the
+ * next seat, to which a running member cannot move. If the lock cannot be had, only `keeps` tells them apart.
+ */
+async function inTurn(observer, { quorum }, { timeout, signal }, task) {
+  let result;
+  const once = () => (result ??= task());
+  try {
+    // A cluster that grows lacks a quorum for a moment.
+    const over = anySignal(AbortSignal.timeout(CERTAIN), signal);
+    while (!quorum && !(await observer.status({ signal: over })).quorum) await pause(100);
+    await observer.lock(TURN, { timeout, signal }, once);
+  } catch {
+    signal?.throwIfAborted();
+  }
+  return once();
 }
 
 const find = (seats, wanted) => seats.find(({ seat }) => seat === wanted);
