@@ -1,7 +1,9 @@
 // `join(…, { seat: "free" })`: a seat that no other device has.
 
+import { ignore } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
 import { sleep as pause } from "../common/sleep.js";
+import { unlessAborted } from "../common/waiting.js";
 import { seatsUpTo } from "../member/plan.js";
 
 /** How long the cluster has at least to say which seats are free, and then to say that the tab may have one. */
@@ -12,6 +14,9 @@ const SEATING_FACTOR = 4;
 
 /** For how long another device has to be in the same seat. A founding that is under way ends before. */
 const CERTAIN = 2_000;
+
+/** The interval between requests for the status, in milliseconds. */
+const POLL = 100;
 
 /** The lock under which a device starts to wait for a seat that the cluster has yet to get. */
 const TURN = "paxoskv/free-seat";
@@ -28,6 +33,7 @@ export async function joinFreeSeat(join, plan, signal, timeout = 0) {
 }
 
 async function findSeat(join, { sizeByTicket }, signal, timeout) {
+  const deadline = performance.now() + (timeout || Infinity);
   const observer = await join({ seat: [] });
   const started = performance.now();
   const first = await observer.status({ timeout: Math.max(PATIENCE, timeout), signal });
@@ -49,7 +55,10 @@ async function findSeat(join, { sizeByTicket }, signal, timeout) {
   // One that this device has had is lost in the eyes of the others.
   let joined = await take(first, [...(await seatsBefore(first.cluster)), ...emptySeats(first)]);
   const { length } = laterSeats(first, sizeByTicket);
-  if (!joined && length > 0) joined = await inTurn(observer, first, { timeout: length * patience, signal }, takeAny);
+  if (!joined && length > 0) {
+    const forLock = Math.min(length * patience, (deadline - performance.now()) / 2);
+    joined = await inTurn(observer, Math.max(1, forLock), signal, takeAny);
+  }
   if (!joined) return observer;
   await observer.leave();
   return joined;
@@ -72,18 +81,21 @@ function laterSeats({ clusterSize, seats }, sizeByTicket) {
  * Runs `task` once, on one device at a time. If two waited under one number, the cluster would give one of them the
  * next seat, to which a running member cannot move. If the lock cannot be had, only `keeps` tells them apart.
  */
-async function inTurn(observer, { quorum }, { timeout, signal }, task) {
+async function inTurn(observer, timeout, signal, task) {
   let result;
-  const once = () => (result ??= task());
-  try {
-    // A cluster that grows lacks a quorum for a moment.
-    const over = anySignal(AbortSignal.timeout(CERTAIN), signal);
-    while (!quorum && !(await observer.status({ signal: over })).quorum) await pause(100);
-    await observer.lock(TURN, { timeout, signal }, once);
-  } catch {
-    signal?.throwIfAborted();
-  }
+  const [once, waiting] = [() => (result ??= task()), new AbortController()];
+  quorumIsLost(observer, waiting.signal).then(() => waiting.abort(), ignore);
+  await unlessAborted(observer.lock(TURN, { timeout, signal: waiting.signal }, once), signal).catch(ignore);
+  waiting.abort();
+  signal?.throwIfAborted();
   return once();
+}
+
+/** `join` does not wait for a quorum, but a cluster that grows lacks one for a moment. */
+async function quorumIsLost(observer, signal) {
+  for (let seen = performance.now(); performance.now() - seen < CERTAIN; await pause(POLL)) {
+    if ((await observer.status({ signal })).quorum) seen = performance.now();
+  }
 }
 
 const find = (seats, wanted) => seats.find(({ seat }) => seat === wanted);
@@ -127,6 +139,6 @@ async function firstAt(observer, seat, signal) {
     const { seats } = await observer.status({ signal });
     const { store } = find(seats, seat) ?? {};
     if (store) return store;
-    await pause(100);
+    await pause(POLL);
   }
 }

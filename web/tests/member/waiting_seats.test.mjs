@@ -30,7 +30,7 @@ async function start(t, clusterSize) {
   const seated = (_, index) => member("demo", { seat: index + 1, clusterSize });
   const seats = await Promise.all(Array.from({ length: clusterSize }, seated));
   await seats[0].put("early", 1);
-  return { seats, claimed, device: () => member("", { ticket, seat: "free" }) };
+  return { seats, claimed, device: (options) => member("", { ticket, seat: "free", ...options }) };
 }
 
 /** Adds seats once a device has copied the data for each, and waits until all of them are up. */
@@ -46,7 +46,7 @@ async function grow(t, founder, size) {
 
 test("devices that join at once never wait under one number", LIMIT, async (t) => {
   const { seats, claimed, device } = await start(t, 1);
-  const devices = await Promise.all(Array.from({ length: 5 }, device));
+  const devices = await Promise.all(Array.from({ length: 5 }, () => device()));
   assert.deepEqual(claimed, [1, 2, 3, 4, 5]);
   assert.deepEqual(devices.map(({ seat }) => seat).sort(), [2, 3, 4, 5, undefined]);
   await grow(t, seats[0], 5);
@@ -59,4 +59,10 @@ test("a device waits for a new seat although the cluster has no quorum", LIMIT, 
   const { seats, device } = await start(t, 3);
   await Promise.all([seats[1].leave(), seats[2].leave()]);
   assert.equal((await device()).seat, 4);
+});
+
+test("a device takes a seat within its timeout although the lock is never released", LIMIT, async (t) => {
+  const { seats, device } = await start(t, 1);
+  const joined = await seats[0].lock("paxoskv/free-seat", () => device({ timeout: 16_000 }));
+  assert.equal(joined.seat, 2);
 });
