@@ -33,8 +33,8 @@ export interface JoinOptions extends CallOptions {
    *
    * `"free"` is for devices that nobody has configured, which join by a ticket or an address: the cluster says which seats are empty, and
    * the device takes one, or that which it had before. Where none is empty it joins without a seat. By a ticket, it also waits for a seat
-   * that a cluster of one (`paxoskv bootstrap --allow-one`) gets when enough devices have come. Devices choose such seats
-   * one at a time, under the lock `"paxoskv/free-seat"`.
+   * that a cluster of one (`paxoskv bootstrap --allow-one`) gets when enough devices have come. Devices choose such
+   * seats one at a time, under the lock `"paxoskv/free-seat"`.
    */
   seat?: number | number[] | "free" | undefined;
   /**

@@ -36,7 +36,8 @@ async function start(t, clusterSize) {
 /** Adds seats once a device has copied the data for each, and waits until all of them are up. */
 async function grow(t, founder, size) {
   async function untilAll(counts) {
-    while ((await founder.status()).seats.filter(counts).length < size) await sleep(20, undefined, { signal: t.signal });
+    const count = async () => (await founder.status()).seats.filter(counts).length;
+    while ((await count()) < size) await sleep(20, undefined, { signal: t.signal });
   }
   const isUp = ({ state }) => state === "self" || state === "connected";
   await untilAll((seat) => isUp(seat) || seat.copied === 100);
