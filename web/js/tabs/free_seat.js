@@ -49,7 +49,10 @@ async function findSeat(join, { sizeByTicket }, signal, timeout) {
     }
   }
   async function takeAny() {
-    const status = await observer.status({ timeout: patience, signal }).catch(() => first);
+    const status = await observer.status({ timeout: patience, signal }).catch((error) => {
+      if (error?.code === "Closed") throw error;
+      return first;
+    });
     return take(status, [...emptySeats(status), ...laterSeats(status, sizeByTicket)]);
   }
   // One that this device has had is lost in the eyes of the others.
@@ -57,7 +60,7 @@ async function findSeat(join, { sizeByTicket }, signal, timeout) {
   const { length } = laterSeats(first, sizeByTicket);
   if (!joined && length > 0) {
     const forLock = Math.min(length * patience, (deadline - performance.now()) / 2);
-    joined = await inTurn(observer, Math.max(1, forLock), signal, takeAny);
+    joined = await inTurn(observer, { timeout: Math.max(1, forLock), statusTimeout: patience, signal }, takeAny);
   }
   if (!joined) return observer;
   await observer.leave();
@@ -81,20 +84,23 @@ function laterSeats({ clusterSize, seats }, sizeByTicket) {
  * Runs `task` once, on one device at a time. If two waited under one number, the cluster would give one of them the
  * next seat, to which a running member cannot move. If the lock cannot be had, only `keeps` tells them apart.
  */
-async function inTurn(observer, timeout, signal, task) {
+async function inTurn(observer, { timeout, statusTimeout, signal }, task) {
   let result;
   const [once, waiting] = [() => (result ??= task()), new AbortController()];
-  quorumIsLost(observer, waiting.signal).then(() => waiting.abort(), ignore);
+  quorumIsLost(observer, statusTimeout, waiting.signal).catch(ignore).then(() => waiting.abort());
   await unlessAborted(observer.lock(TURN, { timeout, signal: waiting.signal }, once), signal).catch(ignore);
   waiting.abort();
-  signal?.throwIfAborted();
+  // A slow release must not cost the device a seat that it has taken.
+  if (!result) signal?.throwIfAborted();
   return once();
 }
 
 /** `join` does not wait for a quorum, but a cluster that grows lacks one for a moment. */
-async function quorumIsLost(observer, signal) {
-  for (let seen = performance.now(); performance.now() - seen < CERTAIN; await pause(POLL)) {
-    if ((await observer.status({ signal })).quorum) seen = performance.now();
+async function quorumIsLost(observer, timeout, signal) {
+  for (let lostAt; ; await pause(POLL)) {
+    const { quorum } = await observer.status({ timeout, signal });
+    lostAt = quorum ? undefined : (lostAt ?? performance.now());
+    if (!quorum && performance.now() - lostAt >= CERTAIN) return;
   }
 }
 
