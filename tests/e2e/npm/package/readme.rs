@@ -104,12 +104,21 @@ fn tabs_elect_a_leader() {
         r#"<!doctype html>
         <script type="importmap">{{ "imports": {{ "paxoskv/lite": "/node_modules/paxoskv/lite.js" }} }}</script>
         <script>window.logged = new Promise((log) => (console.log = window.onerror = log));</script>
+        <script>logged.then((line) => new BroadcastChannel("log").postMessage(line));</script>
         <script type="module">{}</script>"#,
         script(false)
     );
     fs::write(project.path().join("index.html"), page).unwrap();
+    fs::write(project.path().join("blank.html"), "<!doctype html>").unwrap();
     let (browser, site) = (Browser::start(Kind::Chromium), Site::of(project));
     let first = browser.open(&site.url());
     assert_eq!(first.run("return logged"), "I lead");
-    assert_eq!(browser.open(&site.url()).run("return logged"), "anna leads");
+    let second = browser.open(&site.url());
+    assert_eq!(second.run("return logged"), "anna leads");
+
+    // The second tab reloads, which would abort a script that waits in it.
+    let listener = browser.open(&format!("{}blank.html", site.url()));
+    listener.run("window.next = new Promise((log) => (new BroadcastChannel('log').onmessage = log))");
+    first.close();
+    assert_eq!(listener.run("return (await next).data"), "I lead");
 }
