@@ -1,4 +1,4 @@
-// The first example of web/js/README.md.
+// The example for tabs in web/js/README.md.
 
 import { join } from "paxoskv";
 
