@@ -19,7 +19,6 @@ pub fn bench(args: &[String]) -> Result<(), String> {
         return instances();
     }
     let mut build = vec!["run", "--locked", "--quiet", "--profile", "measure", "-p", "paxoskv-bench"];
-    build.push("--example=paxoskv-bench");
     if args.first().is_some_and(|what| what == "page") {
         // Formatting saved results needs neither optimisation nor the other systems.
         build.retain(|word| !["--profile", "measure"].contains(word));

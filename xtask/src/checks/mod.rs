@@ -127,13 +127,11 @@ fn wasi() -> Result<(), String> {
 }
 
 pub(crate) fn documentation(features: &[&str]) -> Result<(), String> {
-    // With examples, dependencies have the same features as for clippy, and are not checked again.
-    let targets = [["--lib", "--examples"], ["--example=paxoskv-bench", "--document-private-items"]];
-    all_errors(targets.map(|targets| {
-        run(cargo_command()
-            .args(["doc", "--locked", "--workspace", "--no-deps", "--keep-going"])
-            .args(targets)
-            .args(features)
-            .env("RUSTDOCFLAGS", "-D warnings"))
-    }))
+    // With the examples, dependencies have the same features as for clippy, and are not checked again.
+    let targets = ["--lib", "--examples", "--bin", "paxoskv-bench"];
+    run(cargo_command()
+        .args(["doc", "--locked", "--workspace", "--no-deps", "--keep-going"])
+        .args(targets)
+        .args(features)
+        .env("RUSTDOCFLAGS", "-D warnings"))
 }

@@ -88,8 +88,7 @@ const PLAIN: &str = "plain-binaries.jsonl";
 
 /// Builds all tests and examples of the workspace, and `paxoskv`.
 pub(super) fn build() -> Result<(), String> {
-    let targets = ["--lib", "--bins", "--test=*", "--example=paxoskv-bench"];
-    let tests = messages(&[&["test", "--workspace", "--no-run"], &targets[..]].concat())?;
+    let tests = messages(&["test", "--workspace", "--no-run", "--lib", "--bins", "--test", "*"])?;
     // `cargo test --example` would make a test of an example.
     let examples = messages(&["build", "--workspace", "--profile", "test", "--example", "*"])?;
     write(&target().join(ALL), [tests, examples].concat())?;
@@ -145,8 +144,8 @@ fn built(message: &str) -> Option<Binary> {
     let path = message["executable"].as_str()?.into();
     let target = &message["target"];
     let kind = match target["kind"][0].as_str()? {
-        _ if message["profile"]["test"] == true => Kind::Test,
         "example" => Kind::Example,
+        _ if message["profile"]["test"] == true => Kind::Test,
         "bin" => Kind::Program,
         _ => return None,
     };
@@ -170,7 +169,6 @@ mod tests {
         assert_eq!(kind("lib", true), Some(Kind::Test));
         assert_eq!(kind("bin", true), Some(Kind::Test));
         assert_eq!(kind("bin", false), Some(Kind::Program));
-        assert_eq!(kind("example", true), Some(Kind::Test));
         assert_eq!(kind("example", false), Some(Kind::Example));
         assert_eq!(kind("custom-build", false), None);
         assert_eq!(built(&message("lib", false, "null")), None);

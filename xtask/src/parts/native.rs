@@ -8,8 +8,8 @@ const SIM: &str = "tests/sim";
 /// The test binary that runs under valgrind.
 const INSTRUCTIONS: &str = "instructions";
 
-/// Examples that serve until they are killed, and the benchmarks. All others are run, and must succeed.
-const LONG_RUNNING: &[&str] = &["echo", "job", "scheduler", "service", "paxoskv-bench"];
+/// Examples that serve until they are killed. All others are run, and must succeed.
+const SERVERS: &[&str] = &["echo", "job", "scheduler", "service"];
 
 /// `cargo xtask quick`: the core's unit tests, its scripted tests and some schedules.
 ///
@@ -35,7 +35,7 @@ pub(super) fn others() -> Result<(), String> {
     let plain = binaries::of_plain_cargo_test()?;
     run_each(Tier::Default, |binary| match binary.kind {
         Kind::Test => !binary.is_of(SIM) && !plain.contains(binary),
-        Kind::Example => !LONG_RUNNING.contains(&binary.name.as_str()),
+        Kind::Example => !SERVERS.contains(&binary.name.as_str()),
         Kind::Program => false,
     })
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use crate::files::{copy, empty_directory, read, write};
-use crate::run::{all_errors, cargo, cargo_command, command, output, root, run, target};
+use crate::run::{all_errors, cargo_command, command, output, root, run, target};
 
 /// The version of every crate, and of the npm package.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -98,10 +98,14 @@ fn workspace() -> PathBuf {
     target().join("crates/unpacked")
 }
 
-/// Packs the working tree's crates without compiling them, and returns those for crates.io.
+/// Packs the working tree's crates, without compiling them.
 pub(crate) fn pack() -> Result<Vec<Crate>, String> {
     let crates = all()?;
-    cargo(&["package", "--workspace", "--locked", "--quiet", "--no-verify", "--allow-dirty"])?;
+    // `--workspace` would also pack the tools, whose dependencies on each other Cargo seeks on crates.io.
+    let which = crates.iter().flat_map(|package| ["-p", &package.name]);
+    run(cargo_command()
+        .args(["package", "--locked", "--quiet", "--no-verify", "--allow-dirty"])
+        .args(which))?;
     Ok(crates)
 }
 
