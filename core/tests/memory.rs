@@ -12,8 +12,8 @@ use paxoskv_core::{
     CallId, Entry, Incarnation, KeyVersion, Lease, Moment, NodeId, Opening, RequestId, Seat, SessionId,
     Settings, SwapId,
 };
-use paxoskv_sim::support::stepped::{Loaded, Setup, UNRECORDED, World, get, hello, key, put};
-use paxoskv_sim::support::virtual_time;
+use paxoskv_support::stepped::{Loaded, Setup, UNRECORDED, World, get, hello, key, put};
+use paxoskv_support::virtual_time;
 use peak_alloc::PeakAlloc;
 
 #[global_allocator]

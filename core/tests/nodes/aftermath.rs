@@ -8,7 +8,7 @@ use paxoskv_core::transport::Event;
 use paxoskv_core::wire::write_frame;
 use paxoskv_core::{Cluster, Settings, Timer};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 const MS: Duration = Duration::from_millis(1);
 

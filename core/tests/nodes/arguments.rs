@@ -10,7 +10,7 @@ use futures::future::{BoxFuture, try_join_all};
 use futures::task::SpawnExt;
 use paxoskv_core::{Chosen, Error, Generation, Key, Value};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 #[test]
 fn owned_arguments_equal_their_references() {

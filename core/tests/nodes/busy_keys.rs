@@ -8,7 +8,7 @@ use futures::FutureExt;
 use futures::future::join_all;
 use paxoskv_core::{Bucket, Cluster, Key, KeyId, Roster, Timer};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 const MS: Duration = Duration::from_millis(1);
 

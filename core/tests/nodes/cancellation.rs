@@ -12,7 +12,7 @@ use paxoskv_core::transport::{CloseReason, Event, LinkId};
 use paxoskv_core::wire::{Message, Op, read_frame};
 use paxoskv_core::{Cluster, Error, Transport};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Request {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use paxoskv_core::Settings;
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 #[test]
 fn seats_delete_vacant_keys_and_never_reuse_a_generation() {

@@ -6,7 +6,7 @@ use futures::future::join_all;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::{Cluster, Timer};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 /// How long a frame is on its way.
 const DELAY: Duration = Duration::from_millis(10);

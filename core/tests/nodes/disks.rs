@@ -8,7 +8,7 @@ use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::storage::{Batch, Capacity, Loaded, Storage, StorageError};
 use paxoskv_core::{Cluster, Error};
 
-use paxoskv_sim::support::virtual_time::{Begun, World, test};
+use paxoskv_support::virtual_time::{Begun, World, test};
 
 struct Controls {
     quota: Cell<u64>,

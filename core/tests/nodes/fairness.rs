@@ -12,7 +12,7 @@ use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::transport::{CloseReason, Event, LinkId};
 use paxoskv_core::{Cluster, Timer, Transport};
 
-use paxoskv_sim::support::virtual_time::test;
+use paxoskv_support::virtual_time::test;
 
 /// How many inputs the driver has taken in. It asks for the time of day once for each.
 type Count = Rc<Cell<usize>>;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use paxoskv_core::Cluster;
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::virtual_time::World;
 
 /// A single-seat cluster with slow writes, so that calls overlap.
 fn world() -> (World, Cluster) {

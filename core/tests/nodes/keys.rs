@@ -12,7 +12,7 @@ use serde::Serialize;
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::virtual_time::World;
 
 const TABLE: &str = include_str!("../keys.tsv");
 

@@ -11,8 +11,8 @@ use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::NoSubscriber;
 use tracing::{Dispatch, Event, Level, Metadata, Subscriber};
 
-use paxoskv_sim::support::fleet::Fleet;
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::fleet::Fleet;
+use paxoskv_support::virtual_time::World;
 
 const SECOND: Duration = Duration::from_secs(1);
 const LONG_WAIT: &str = "has waited over 10 s";

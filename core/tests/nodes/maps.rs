@@ -7,8 +7,8 @@ use futures::FutureExt;
 use futures::future::try_join_all;
 use paxoskv_core::{Effect, Error, PrefixMap, Settings};
 
-use paxoskv_sim::support::fleet::Fleet;
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::fleet::Fleet;
+use paxoskv_support::virtual_time::{World, test};
 
 const SECOND: Duration = Duration::from_secs(1);
 const OBSERVER: u8 = 5;

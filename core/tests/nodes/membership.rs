@@ -7,7 +7,7 @@ use paxoskv_core::storage::NoStorage;
 use paxoskv_core::transport::NoTransport;
 use paxoskv_core::{Builder, Cluster, Error, NoTimer, Timer};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);

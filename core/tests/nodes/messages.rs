@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::{FutureExt, StreamExt};
 use paxoskv_core::{Cluster, Effect, Error, Generation, SessionId};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 /// A node without a seat that has a link to one seat only.
 fn observer(world: &mut World, name: &str, seat: u8) -> Cluster {

@@ -6,7 +6,7 @@ use futures::future::try_join_all;
 use paxoskv_core::Cluster;
 use paxoskv_core::memory::MemoryStorage;
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 /// Seat 1 is cut off from the last seat, and of five seats the first two are from the last two. Seats catch up only
 /// when time passes.

@@ -8,7 +8,7 @@ use paxoskv_core::{Key, Value};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use paxoskv_sim::support::virtual_time::test;
+use paxoskv_support::virtual_time::test;
 
 #[track_caller]
 fn decodes<T: DeserializeOwned + Debug + PartialEq>(

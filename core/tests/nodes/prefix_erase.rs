@@ -6,7 +6,7 @@ use futures::TryStreamExt;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::{Cluster, Erasure, Error, Settings};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 /// More than the erases in flight, and several pages.
 const OLD_KEYS: usize = 150;

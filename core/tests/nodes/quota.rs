@@ -5,7 +5,7 @@ use std::time::Duration;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::{Cluster, Error, Settings};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 /// Only the first of the seats has a small quota.
 fn start(world: &mut World) -> [Cluster; 3] {

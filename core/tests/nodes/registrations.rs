@@ -5,8 +5,8 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use paxoskv_core::{BucketKind, Error, Found, Registration, Settings};
 
-use paxoskv_sim::support::fleet::Fleet;
-use paxoskv_sim::support::virtual_time::test;
+use paxoskv_support::fleet::Fleet;
+use paxoskv_support::virtual_time::test;
 
 const SECOND: Duration = Duration::from_secs(1);
 const OBSERVER: u8 = 5;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::{Cluster, Settings, Timer};
 
-use paxoskv_sim::support::fleet::Fleet;
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::fleet::Fleet;
+use paxoskv_support::virtual_time::{World, test};
 
 const SECOND: Duration = Duration::from_secs(1);
 const TTL: Duration = Duration::from_secs(40);

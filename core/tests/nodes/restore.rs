@@ -8,7 +8,7 @@ use paxoskv_core::replica::new_store_at;
 use paxoskv_core::storage::Batch;
 use paxoskv_core::{Cluster, SavedKey, Storage};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 /// A wall clock time in 2025.
 const TODAY: Duration = Duration::from_secs(1_750_000_000);

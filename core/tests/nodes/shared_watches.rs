@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::{FutureExt, StreamExt};
 use paxoskv_core::{Cluster, Error, Settings, Watch};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 /// A node with capacity for two watch requests.
 fn node() -> (World, Cluster) {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use paxoskv_core::SwapId;
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 /// HTTP clients choose their IDs.
 #[test]

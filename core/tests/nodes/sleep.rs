@@ -5,7 +5,7 @@ use std::time::Duration;
 use paxoskv_core::recipes::Holding;
 use paxoskv_core::{Cluster, Loss};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 const HOUR_MS: i64 = 3_600_000;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::{Cluster, Error};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3_600);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use paxoskv_core::{Cluster, Error};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 const TTL: Duration = Duration::from_secs(60);
 const ROUND_TRIP: Duration = Duration::from_millis(40);

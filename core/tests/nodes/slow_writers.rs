@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::abortable;
 use paxoskv_core::{Cluster, KeyVersion, Timer};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 const MS: Duration = Duration::from_millis(1);
 

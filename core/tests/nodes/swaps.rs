@@ -6,7 +6,7 @@ use futures::{StreamExt, TryStreamExt};
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::{Cluster, Error, Generation, KeyVersion, Settings, Storage, SwapId};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 fn nodes(world: &mut World) -> [Cluster; 4] {
     [world.seat(1), world.seat(2), world.seat(3), world.observer()]

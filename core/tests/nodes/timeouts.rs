@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::TryStreamExt;
 use paxoskv_core::{BucketKind, Cluster, Effect, Error, Settings};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 const WRITE: Duration = Duration::from_secs(2);
 const SHORT: Duration = Duration::from_secs(3);

@@ -6,7 +6,7 @@ use futures::TryStreamExt;
 use paxoskv_core::recipes::Holding;
 use paxoskv_core::{Cluster, Effect, Error, Loss, SessionId, Settings};
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 const TTL: Duration = Duration::from_secs(6);
 const SECOND: Duration = Duration::from_secs(1);

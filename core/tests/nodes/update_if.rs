@@ -5,8 +5,8 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use paxoskv_core::{Chosen, Error, Settings};
 
-use paxoskv_sim::support::fleet::Fleet;
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::fleet::Fleet;
+use paxoskv_support::virtual_time::{World, test};
 
 const TTL: Duration = Duration::from_secs(10);
 

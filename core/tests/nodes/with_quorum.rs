@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::{StreamExt, TryStreamExt};
 use paxoskv_core::Watched;
 
-use paxoskv_sim::support::virtual_time::{World, test};
+use paxoskv_support::virtual_time::{World, test};
 
 #[test]
 fn watches_report_each_change_of_the_quorum_at_seats_and_observers() {

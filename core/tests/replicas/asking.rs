@@ -3,7 +3,7 @@
 use crate::rules::{greet, sent_by};
 use paxoskv_core::wire::{Claim, Message, Outcome, write_frame};
 use paxoskv_core::{ClusterId, Effect, Error, Opening, Seat};
-use paxoskv_sim::support::stepped::{World, get, key, key_at, put};
+use paxoskv_support::stepped::{World, get, key, key_at, put};
 
 /// Every seat's answer takes longer than the first that is asked may take.
 #[test]

@@ -8,7 +8,7 @@ use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{
     BucketKind, CallId, Generation, KeyId, Lease, NextRoster, Opening, Rule, Rules, SavedKey,
 };
-use paxoskv_sim::support::stepped::{Loaded, Setup, World, key, key_at, put};
+use paxoskv_support::stepped::{Loaded, Setup, World, key, key_at, put};
 
 const BACKUP: Op = Op::Backup { number: None, after: None };
 
@@ -124,7 +124,7 @@ fn pages_go_on_where_the_last_one_ended_and_a_copy_is_not_kept_for_ever() {
 
 #[test]
 fn a_backup_has_every_bucket_and_no_sessions_and_tokens_go_on() {
-    let mut world = paxoskv_sim::support::virtual_time::World::new();
+    let mut world = paxoskv_support::virtual_time::World::new();
     let seats = [1, 2, 3].map(|seat| world.seat(seat));
     let observer = world.observer();
     let cluster = observer.clone();

@@ -5,7 +5,7 @@ use paxoskv_core::paxos::AcceptorState;
 use paxoskv_core::transport::CloseReason;
 use paxoskv_core::wire::{Message, Outcome, write_frame};
 use paxoskv_core::{Round, Settings};
-use paxoskv_sim::support::stepped::{World, key, peek, put};
+use paxoskv_support::stepped::{World, key, peek, put};
 
 /// The other store that seat 2 was given to.
 const DUPLICATE: u8 = 12;

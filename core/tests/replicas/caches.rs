@@ -7,7 +7,7 @@ use futures::stream::BoxStream;
 use futures::{FutureExt, StreamExt, TryStreamExt};
 use paxoskv_core::{Error, Key, KeyVersion, PrefixEvent, Rule, Rules, Settings};
 
-use paxoskv_sim::support::fleet::Fleet;
+use paxoskv_support::fleet::Fleet;
 
 const NODES: [u8; 4] = [1, 2, 3, 5];
 const KEYS: u8 = 12;

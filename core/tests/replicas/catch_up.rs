@@ -2,7 +2,7 @@
 
 use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{CallId, KeyId, Lease};
-use paxoskv_sim::support::stepped::{World, get, key, key_at, put};
+use paxoskv_support::stepped::{World, get, key, key_at, put};
 
 /// The number under which a seat has learned something is never given to anything else, also where it has to do with
 /// that key in a newer generation and forgets what it learned: a seat that has seen as much never asks for it again.

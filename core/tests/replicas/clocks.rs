@@ -6,7 +6,7 @@ use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{Error, Lease};
 
 use crate::rules::needs;
-use paxoskv_sim::support::stepped::{World, key, put};
+use paxoskv_support::stepped::{World, key, put};
 
 const HOUR: Duration = Duration::from_secs(3600);
 const OBSERVER: u8 = 4;

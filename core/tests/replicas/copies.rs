@@ -4,7 +4,7 @@ use paxoskv_core::transport::CloseReason;
 use paxoskv_core::wire::Message;
 
 use crate::rules::needs;
-use paxoskv_sim::support::stepped::{World, key, put};
+use paxoskv_support::stepped::{World, key, put};
 
 pub(crate) const COPY: u8 = 4;
 

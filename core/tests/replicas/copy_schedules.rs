@@ -3,8 +3,8 @@
 use std::cell::{Cell, RefCell};
 
 use paxoskv_core::wire::Message;
-use paxoskv_sim::support::dice::Dice;
-use paxoskv_sim::support::stepped::{World, key, put};
+use paxoskv_support::dice::Dice;
+use paxoskv_support::stepped::{World, key, put};
 
 use crate::copies::{COPY, refused, with_snapshot};
 

@@ -11,7 +11,7 @@ use paxoskv_core::transport::Event;
 use paxoskv_core::wire::{Message, read_frame};
 use paxoskv_core::{Bucket, Cluster, Key, KeyId, Roster, Rule, Rules, Settings, Timer};
 
-use paxoskv_sim::support::virtual_time::{SlowStorage, World};
+use paxoskv_support::virtual_time::{SlowStorage, World};
 
 const ROUND_TRIP: Duration = Duration::from_millis(50);
 const FAR: Duration = Duration::from_millis(150);

@@ -7,8 +7,8 @@ use paxoskv_core::wire::{Message, Op, write_frame};
 use paxoskv_core::{KeyId, NextRoster, Settings};
 
 use crate::rules::{needs, sent_by};
-use paxoskv_sim::support::stepped::{World, key, put};
-use paxoskv_sim::support::virtual_time;
+use paxoskv_support::stepped::{World, key, put};
+use paxoskv_support::virtual_time;
 
 const HOLDER: u8 = 5;
 

@@ -9,8 +9,8 @@ use paxoskv_core::wire::{Message, Op, write_frame};
 use paxoskv_core::{Cluster, Epoch, Generation, Lease, NextRoster, Opening, Rule, Rules, Settings};
 
 use crate::rules::needs;
-use paxoskv_sim::support::stepped::{self, Loaded, Setup, key, key_at, put};
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::stepped::{self, Loaded, Setup, key, key_at, put};
+use paxoskv_support::virtual_time::World;
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
@@ -242,7 +242,7 @@ fn a_seat_that_never_runs_for_a_retention_period_deletes_vacant_keys() {
 
 #[test]
 fn a_roster_that_only_an_absent_seat_accepted_leaves_nobody_frozen() {
-    use paxoskv_sim::support::stepped::World;
+    use paxoskv_support::stepped::World;
     needs!(FrozenSeatsSkipLostRosters, |world| {
         let mut world = world.begin();
         // Seat 2 alone accepts a roster that needs a spare, which is then lost.

@@ -4,7 +4,7 @@ use paxoskv_core::paxos::AcceptorState;
 use paxoskv_core::wire::Message;
 
 use crate::rules::needs;
-use paxoskv_sim::support::stepped::World;
+use paxoskv_support::stepped::World;
 
 /// Two more joiners, which have also chosen seats 2 and 3.
 const RIVALS: [u8; 2] = [12, 13];

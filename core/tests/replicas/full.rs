@@ -2,7 +2,7 @@
 
 use paxoskv_core::Settings;
 use paxoskv_core::wire::Message;
-use paxoskv_sim::support::stepped::World;
+use paxoskv_support::stepped::World;
 
 fn with_links(max_links: usize) -> World {
     World::with(Settings { max_links, ..Settings::default() })

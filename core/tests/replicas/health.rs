@@ -3,7 +3,7 @@
 use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{Entry, Generation, KeyVersion, Lease, RequestId, Value};
 
-use paxoskv_sim::support::stepped::{World, key, put};
+use paxoskv_support::stepped::{World, key, put};
 
 fn differing(world: &World) -> [u64; 3] {
     [1, 2, 3].map(|seat| world.nodes[&seat].counters().differing)

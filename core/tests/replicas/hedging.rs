@@ -4,7 +4,7 @@ use paxoskv_core::wire::{Message, Op, Outcome, Turn, write_frame};
 use paxoskv_core::{CallId, Effect, Entry, Error, Lease, RequestId, Roster, Value};
 
 use crate::rules::{holds, needs, sent_by};
-use paxoskv_sim::support::stepped::{World, get, key, key_at, put};
+use paxoskv_support::stepped::{World, get, key, key_at, put};
 
 fn with_observer(world: World) -> World {
     let mut world = world.begin();

@@ -7,7 +7,7 @@ use paxoskv_core::wire::{Message, write_frame};
 use paxoskv_core::{
     Ballot, Bucket, Entry, Epoch, Generation, Key, KeyId, Opening, Register, RequestId, Round, Seat, Value,
 };
-use paxoskv_sim::support::stepped::{World, hello};
+use paxoskv_support::stepped::{World, hello};
 
 const BOOTSTRAP: &str = "$founding";
 

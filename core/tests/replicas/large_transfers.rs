@@ -8,7 +8,7 @@ use paxoskv_core::wire::{Mail, Message, Op, Outcome, write_frame};
 use paxoskv_core::{Bucket, CallId, Entry, Lease, NextRoster, RequestId, Rule, Rules, Settings, Value};
 
 use crate::rules::{needs, sent_by};
-use paxoskv_sim::support::stepped::{World, get, key, put};
+use paxoskv_support::stepped::{World, get, key, put};
 
 /// The smallest frames that hold values of 1,000 bytes.
 fn small_frames() -> Settings {

@@ -5,7 +5,7 @@ use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{Epoch, Generation, Lease, NextRoster, Opening, Register};
 
 use crate::rules::needs;
-use paxoskv_sim::support::stepped::{World, key, key_at, put};
+use paxoskv_support::stepped::{World, key, key_at, put};
 
 /// Lets seat 1's slow disk confirm writes until it has begun the one that says it votes in this epoch.
 fn until_writing_vote(world: &mut World, epoch: u64) {

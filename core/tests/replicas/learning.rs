@@ -2,7 +2,7 @@
 
 use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{Lease, Roster};
-use paxoskv_sim::support::stepped::{World, get, key, key_at, put, watch};
+use paxoskv_support::stepped::{World, get, key, key_at, put, watch};
 
 /// One of the two seats that voted for an entry crashes before its vote arrives, and the put is given up while the other
 /// is alone. Watchers of the key are notified of the entry all the same.

@@ -7,8 +7,8 @@ use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{Bucket, Error, Incarnation, Keys, Settings, Timer};
 
 use crate::rules::needs;
-use paxoskv_sim::support::fleet::Fleet;
-use paxoskv_sim::support::stepped::{World, key, key_at, put};
+use paxoskv_support::fleet::Fleet;
+use paxoskv_support::stepped::{World, key, key_at, put};
 
 const OBSERVER: u8 = 5;
 const SECOND: Duration = Duration::from_secs(1);

@@ -4,7 +4,7 @@ use paxoskv_core::wire::{Message, write_frame};
 use paxoskv_core::{Epoch, NextRoster};
 
 use crate::rules::{needs, sent_by};
-use paxoskv_sim::support::stepped::World;
+use paxoskv_support::stepped::World;
 
 const OWNER: u8 = 9;
 

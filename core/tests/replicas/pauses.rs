@@ -3,7 +3,7 @@
 use paxoskv_core::Opening;
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::wire::{Message, write_frame};
-use paxoskv_sim::support::stepped::{World, key_at, put};
+use paxoskv_support::stepped::{World, key_at, put};
 
 /// Seat 2 requests a pause that it never continues. Returns whether seat 1 acknowledges it.
 fn starts_pause(world: &mut World, number: u64) -> bool {

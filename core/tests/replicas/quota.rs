@@ -4,7 +4,7 @@ use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{CallId, Entry, Generation, KeyId, KeyVersion, Lease, RequestId, Value};
 
 use crate::rules::{needs, sent_by};
-use paxoskv_sim::support::stepped::{World, get, key, key_at};
+use paxoskv_support::stepped::{World, get, key, key_at};
 
 const QUOTA: u64 = 100_000;
 

@@ -9,7 +9,7 @@ use paxoskv_core::{
     Ballot, Epoch, Generation, NextRoster, Opening, Register, Round, Rule, Rules, Seat, SeatState, Settings,
     Status, StoreId,
 };
-use paxoskv_sim::support::stepped::{Loaded, Setup, World, key, key_at, put};
+use paxoskv_support::stepped::{Loaded, Setup, World, key, key_at, put};
 
 /// Proposes at a node to take a store out of its seat. Whether that was decided within a second.
 fn replace(world: &mut World, at: u8, store: StoreId) -> bool {

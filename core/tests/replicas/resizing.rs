@@ -6,7 +6,7 @@ use paxoskv_core::paxos::QueryId;
 use paxoskv_core::replica::Replica;
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{Epoch, Generation, NextRoster, Opening, Register, Rule, Rules, SeatState, Settings};
-use paxoskv_sim::support::stepped::{Loaded, Setup, World, get, key, put, watch};
+use paxoskv_support::stepped::{Loaded, Setup, World, get, key, put, watch};
 
 /// Proposes another size at a node. Whether that was decided within a second.
 fn resize(world: &mut World, at: u8, size: u8) -> bool {

@@ -6,8 +6,8 @@ use paxoskv_core::replica::{Contents, stored_key};
 use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{Cluster, Error, Lease, Rule, Rules, Settings};
 
-use paxoskv_sim::support::fleet::Fleet;
-use paxoskv_sim::support::stepped::{World, get, key, put};
+use paxoskv_support::fleet::Fleet;
+use paxoskv_support::stepped::{World, get, key, put};
 
 const SECOND: Duration = Duration::from_secs(1);
 

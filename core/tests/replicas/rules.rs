@@ -6,7 +6,7 @@ use std::time::Duration;
 use paxoskv_core::wire::{Hello, Message, Op, write_frame};
 use paxoskv_core::{Generation, Lease, NextRoster, NodeId};
 
-use paxoskv_sim::support::stepped::{World, hello, key, put};
+use paxoskv_support::stepped::{World, hello, key, put};
 
 /// A test of a schedule, which gets a world without nodes and says whether all went well.
 macro_rules! needs {

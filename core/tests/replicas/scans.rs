@@ -4,7 +4,7 @@ use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{CallId, Epoch, Incarnation, NextRoster, NodeId, SessionId};
 
 use crate::rules::{needs, sent_by};
-use paxoskv_sim::support::stepped::World;
+use paxoskv_support::stepped::World;
 
 fn scan(world: &mut World) -> CallId {
     let session = SessionId { incarnation: Incarnation { node: NodeId([9; 16]), boot: 0 }, n: 0 };

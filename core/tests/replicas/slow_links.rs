@@ -1,7 +1,7 @@
 //! A seat whose links carry a megabit a second.
 
 use paxoskv_core::CallId;
-use paxoskv_sim::support::stepped::{World, key, key_at, put};
+use paxoskv_support::stepped::{World, key, key_at, put};
 
 /// Silence where pings take long: TCP waits for some round trips before it sends again what was lost.
 #[test]

@@ -3,7 +3,7 @@
 use paxoskv_core::wire::Message;
 use paxoskv_core::{Generation, NextRoster};
 
-use paxoskv_sim::support::stepped::World;
+use paxoskv_support::stepped::World;
 
 const OBSERVER: u8 = 9;
 

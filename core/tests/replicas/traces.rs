@@ -4,7 +4,7 @@ use paxoskv_core::paxos::QueryId;
 use paxoskv_core::wire::{Arrival, Message, write_frame};
 use paxoskv_core::{Ballot, Epoch, Generation, Opening, Register, Round, Seat};
 
-use paxoskv_sim::support::stepped::{World, key, key_at, put};
+use paxoskv_support::stepped::{World, key, key_at, put};
 
 #[test]
 fn a_put_does_not_wait_for_a_place_whose_withdrawal_was_lost() {

@@ -5,7 +5,7 @@ use paxoskv_core::KeyId;
 use paxoskv_core::wire::{Message, Op, Outcome, read_frame, write_frame};
 
 use crate::rules::{greet, needs, sent_by};
-use paxoskv_sim::support::stepped::{World, key, put};
+use paxoskv_support::stepped::{World, key, put};
 
 /// Starts a cluster that the previous release has created.
 fn unfinished(mut world: World) -> World {

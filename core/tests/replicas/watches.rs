@@ -4,7 +4,7 @@ use paxoskv_core::wire::{Cursor, Message, Op, Outcome};
 use paxoskv_core::{Bucket, CallId, Incarnation, Lease, NodeId, Roster};
 
 use crate::rules::needs;
-use paxoskv_sim::support::stepped::{World, key, key_at, put, watch};
+use paxoskv_support::stepped::{World, key, key_at, put, watch};
 
 const OBSERVER: u8 = 4;
 const FOREIGN: Cursor = Cursor { incarnation: Incarnation { node: NodeId([9; 16]), boot: 1 }, number: 1 };

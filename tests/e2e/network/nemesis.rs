@@ -12,10 +12,10 @@ use std::fs::File;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use paxoskv_harness::history::judge;
 use paxoskv_harness::network::Network;
 use paxoskv_harness::processes::{Process, Signal, instead, program, until, write_secret};
-use paxoskv_sim::support::dice::Dice;
-use paxoskv_sim::support::history::judge;
+use paxoskv_support::dice::Dice;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 use xtask::history::{self, PREVIOUS_PROTOCOL};

@@ -1,7 +1,7 @@
 //! The codec on any message: what is written is read back, and no bytes do harm.
 
 use paxoskv_core::wire::{read_frame, write_frame};
-use paxoskv_sim::support::messages::messages;
+use paxoskv_support::messages::messages;
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, any, prop_assert_eq, proptest};
 use proptest::sample::Index;

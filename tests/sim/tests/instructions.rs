@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use paxoskv_core::Cluster;
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::virtual_time::World;
 
 /// Tells the test [`work`] what to do.
 const WORK: &str = "PAXOSKV_TEST_WORK";

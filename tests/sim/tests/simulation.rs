@@ -13,7 +13,7 @@ use paxoskv_sim::sim::paths::Taken;
 use paxoskv_sim::sim::rates::{Metric, Sample};
 use paxoskv_sim::sim::stall::{self, Client, Scenario};
 use paxoskv_sim::sim::{self, plan};
-use paxoskv_sim::support::dice::{Stream, Streams, TaskDice};
+use paxoskv_support::dice::{Stream, Streams, TaskDice};
 
 #[global_allocator]
 static ALLOCATOR: sim::Allocator = sim::Allocator::new(mimalloc::MiMalloc);

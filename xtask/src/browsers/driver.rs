@@ -8,12 +8,12 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use crate::tools;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tempfile::TempDir;
 
 use super::{Kind, PATIENCE};
-use crate::tools;
 
 /// Forwards connections from the listener that is its standard input to the same port on loopback. A socket stays in the
 /// network namespace that created it, so this leads into another namespace without giving that one a way out.

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use crate::tools;
 use serde_json::{Value as Json, json};
 use thirtyfour::error::WebDriverResult;
 use thirtyfour::{Capabilities, TimeoutConfiguration, WebDriver, WebDriverBuilder, WindowHandle};
@@ -13,7 +14,6 @@ use tokio::runtime::Runtime;
 
 use super::driver::Driver;
 use super::{Kind, PATIENCE, THROTTLED};
-use crate::tools;
 
 /// Browsers that no test uses. They have no tab but the keeper.
 static IDLE: Mutex<Vec<Instance>> = Mutex::new(Vec::new());

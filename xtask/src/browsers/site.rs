@@ -5,10 +5,9 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 use std::process::Command;
 use std::sync::{LazyLock, Mutex};
 
+use crate::history::{self, future};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
-
-use crate::history::{self, future};
 
 const BARE: &str = include_str!("bare.html");
 

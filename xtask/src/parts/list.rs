@@ -27,9 +27,7 @@ const BINDGEN: &[Need] = &[Wasm, Tools(&[WASM_BINDGEN, WASM_TEST_RUNNER])];
 const SCRIPTS: Need = Tools(&[NODE, NPM, CURL, NGINX, OPENSSL, PYTHON]);
 
 /// The inputs of the simulation.
-const SIM: &[&str] = &["core/src", "sorted", "tests/sim"];
-/// Its code that other tests share.
-const SUPPORT: &str = "tests/sim/src/support";
+const SIM: &[&str] = &["core/src", "sorted", "tests/sim", "tests/support"];
 /// The sources of the crates and the binary, which embeds the page and the HTTP client.
 const PRODUCT: &[&str] = &["core/src", "links", "node", "sorted", "transport-*", "web/js", "web/www"];
 const MANUAL: &[&str] = &["README.md", "docs"];
@@ -109,7 +107,7 @@ fn web(name: &'static str, run: Run) -> Part {
 
 /// These call Cargo, so they run before the lints take its lock for minutes.
 fn wasm32() -> Vec<Part> {
-    let wasm = |name, run| web(name, run).after(&["build/wasm-tests"]).reads(&[SUPPORT]);
+    let wasm = |name, run| web(name, run).after(&["build/wasm-tests"]).reads(&["tests/support"]);
     let in_browsers = [Tools(BROWSERS), Tools(&[WASM_PACK])];
     vec![
         wasm("wasm/core", wasm::under_node).needs(&[Tools(&[NODE])]),
@@ -122,7 +120,7 @@ fn wasm32() -> Vec<Part> {
 
 /// A part that runs one of the binaries in `tests/e2e`.
 fn e2e(name: &'static str, run: Run) -> Part {
-    let harness = ["core/tests/keys.tsv", "packaging", "tests/compat", "tests/harness", SUPPORT];
+    let harness = ["core/tests/keys.tsv", "packaging", "tests/compat", "tests/harness", "tests/support"];
     Part::new(name, run).after(&["build/native"]).reads(PRODUCT).reads(&harness)
 }
 

@@ -9,8 +9,8 @@ use futures::{FutureExt, StreamExt};
 use paxoskv_core::instance::{self, Node, Plan, State};
 use paxoskv_core::storage::Record;
 use paxoskv_core::{Cluster, ClusterId, Error, Settings, Storage};
-use paxoskv_sim::support::dice::Dice;
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::dice::Dice;
+use paxoskv_support::virtual_time::World;
 
 use super::host::{Disk, Host, Process, Site, client_name};
 

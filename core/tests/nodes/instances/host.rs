@@ -17,8 +17,8 @@ use paxoskv_core::memory::{MemoryStorage, MemoryTransport, Network};
 use paxoskv_core::storage::NoStorage;
 use paxoskv_core::transport::{CloseReason, Event, LinkId, NoTransport};
 use paxoskv_core::{Builder, Cluster, Error, NoTimer, Seat, Settings, Storage, Timer, Transport};
-use paxoskv_sim::support::dice::Dice;
-use paxoskv_sim::support::virtual_time::{SlowStorage, VirtualTimer};
+use paxoskv_support::dice::Dice;
+use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer};
 
 /// What all machines share.
 pub(super) struct Site {

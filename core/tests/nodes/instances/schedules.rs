@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
-use paxoskv_sim::support::dice::Dice;
+use paxoskv_support::dice::Dice;
 
 use super::deployment::{Deployment, addresses};
 

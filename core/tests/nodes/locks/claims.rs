@@ -9,7 +9,7 @@ use paxoskv_core::wire::Message;
 use paxoskv_core::{Error, Rule, Rules, Session, SessionId, Settings, Value};
 
 use super::site::{OBSERVER, OTHER_OBSERVER, Site, Stop};
-use paxoskv_sim::support::virtual_time::Begun;
+use paxoskv_support::virtual_time::Begun;
 
 const LONG: Duration = Duration::from_secs(600);
 const SHORT: Duration = Duration::from_secs(2);

@@ -8,7 +8,7 @@ use paxoskv_core::replica::new_store_at;
 use paxoskv_core::storage::Batch;
 use paxoskv_core::{Cluster, Generation, Rule, Rules, SavedKey, Settings, Storage};
 
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::virtual_time::World;
 
 fn compacting(keep_names: usize) -> (World, [Cluster; 3]) {
     let mut world = World::with_delay(Duration::from_millis(1));

@@ -6,7 +6,7 @@ use paxoskv_core::recipes::{Lock, LockGuard};
 use paxoskv_core::{Error, Rule, Rules};
 
 use super::site::{OBSERVER, Site, Stop};
-use paxoskv_sim::support::virtual_time::Begun;
+use paxoskv_support::virtual_time::Begun;
 
 type Request = Begun<Result<LockGuard, Error>>;
 

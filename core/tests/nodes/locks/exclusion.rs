@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures::TryStreamExt;
 use paxoskv_core::recipes::LockGuard;
 use paxoskv_core::{Error, Listed, Rule, Rules, Timer};
-use paxoskv_sim::support::dice::Dice;
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::dice::Dice;
+use paxoskv_support::virtual_time::World;
 
 /// A waiter is suspended and resumes, and then the holder releases the lock. Returns the guard, and whether it was
 /// granted in the waiter's original session.

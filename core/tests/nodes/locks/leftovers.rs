@@ -8,7 +8,7 @@ use paxoskv_core::recipes::delegated::RequestName;
 use paxoskv_core::{Cluster, Error, Settings};
 
 use super::remote::{TTL, acquire, number, open_for_claim, release};
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::virtual_time::World;
 
 const REPEATS: u64 = 100;
 

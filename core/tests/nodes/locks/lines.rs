@@ -12,8 +12,8 @@ use paxoskv_core::wire::{Message, Op};
 use paxoskv_core::{Error, Rule, Rules, Settings};
 
 use super::site::{OBSERVER, OTHER_OBSERVER, Site, Stop};
-use paxoskv_sim::support::dice::Dice;
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::dice::Dice;
+use paxoskv_support::virtual_time::World;
 
 const TTL: Duration = Duration::from_secs(600);
 

@@ -26,7 +26,7 @@ use paxoskv_core::transport::Event;
 use paxoskv_core::wire::Message;
 use paxoskv_core::{Rule, Rules, Settings};
 
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::virtual_time::World;
 use site::{OBSERVER, OTHER_OBSERVER, Site, Stop};
 
 /// Offsets in milliseconds, which spread a fault over the periods of heartbeats, pings and checks.

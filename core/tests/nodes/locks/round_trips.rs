@@ -7,7 +7,7 @@ use paxoskv_core::Cluster;
 use paxoskv_core::recipes::delegated::{Released, RequestName};
 
 use super::remote::{TTL, acquire, number, open_for_claim, release};
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::virtual_time::World;
 
 const ROUND_TRIP: Duration = Duration::from_millis(50);
 

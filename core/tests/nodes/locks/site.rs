@@ -12,7 +12,7 @@ use paxoskv_core::transport::Event;
 use paxoskv_core::wire::{Message, OLDEST_PROTOCOL, read_frame, write_frame};
 use paxoskv_core::{Cluster, Error, Settings, Timer};
 
-use paxoskv_sim::support::virtual_time::{Begun, SlowStorage, World};
+use paxoskv_support::virtual_time::{Begun, SlowStorage, World};
 
 pub(super) const OBSERVER: u8 = 4;
 pub(super) const OTHER_OBSERVER: u8 = 5;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use paxoskv_core::Cluster;
 
-use paxoskv_sim::support::virtual_time::World;
+use paxoskv_support::virtual_time::World;
 
 const SECOND: Duration = Duration::from_secs(1);
 

@@ -22,7 +22,7 @@ fn versions(site: &mut Site, host: u8) -> Vec<Option<String>> {
 
 #[test]
 fn a_new_cluster_is_finished_from_its_first_call() {
-    let mut world = paxoskv_sim::support::virtual_time::World::new();
+    let mut world = paxoskv_support::virtual_time::World::new();
     let first = world.seat(1);
     let lock = world.begin(first.lock("pool").limit(2));
     let _second = world.seat(2);

@@ -13,8 +13,8 @@ use paxoskv_core::{
     Value,
 };
 
-use paxoskv_sim::support::stepped::{get, key, key_at, put, watch};
-use paxoskv_sim::support::virtual_time::{self, SlowStorage};
+use paxoskv_support::stepped::{get, key, key_at, put, watch};
+use paxoskv_support::virtual_time::{self, SlowStorage};
 use world::{Delays, MS, SECOND, World};
 
 /// One-way delays and sync times, in milliseconds.
@@ -212,7 +212,7 @@ fn a_new_seat_executes_the_call_that_no_other_seat_has_answered() {
 
 #[test]
 fn a_full_seat_does_not_deny_a_write_that_it_had_forwarded() {
-    use paxoskv_sim::support::stepped::World;
+    use paxoskv_support::stepped::World;
     crate::rules::needs!(TakenCallsMayHaveWon, |mut world| {
         [1, 2].into_iter().for_each(|seat| world.start(seat));
         world.link_all(&[1, 2]);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use paxoskv_core::replica::Input;
 use paxoskv_core::wire::Outcome;
 use paxoskv_core::{CallId, Lease, Rules};
-use paxoskv_sim::support::stepped::{get, key, put, watch};
+use paxoskv_support::stepped::{get, key, put, watch};
 
 use super::world::{MS, SECOND, World};
 

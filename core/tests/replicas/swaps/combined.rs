@@ -5,7 +5,7 @@ use paxoskv_core::{Entry, Generation, RequestId, SwapId, Value};
 
 use super::{SwapSteps, erasable, is_decision, swap, version, with_key};
 use crate::rules::{needs, sent_by};
-use paxoskv_sim::support::stepped::{World, get, key_at};
+use paxoskv_support::stepped::{World, get, key_at};
 
 fn update(revision: u64, value: u8, skipped: u16, is_retry: bool) -> Op {
     let (request, value) = (RequestId([value; 16]), Value::new(&value).unwrap());

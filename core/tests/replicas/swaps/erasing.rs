@@ -5,7 +5,7 @@ use paxoskv_core::wire::{Message, Op, Outcome};
 
 use super::{SwapSteps, erasable, replace, version, with_key};
 use crate::rules::needs;
-use paxoskv_sim::support::stepped::{World, get, key, key_at, put};
+use paxoskv_support::stepped::{World, get, key, key_at, put};
 
 #[test]
 fn the_eraser_learns_of_its_win_at_another_seat() {

@@ -4,7 +4,7 @@ use paxoskv_core::CallId;
 use paxoskv_core::wire::{Message, Outcome, write_frame};
 
 use super::{SwapSteps, swap, with_key};
-use paxoskv_sim::support::stepped::World;
+use paxoskv_support::stepped::World;
 
 /// Also returns the first request, which has not reached seat 1.
 fn start(world: World) -> (World, CallId, Message) {

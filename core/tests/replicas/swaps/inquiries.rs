@@ -7,7 +7,7 @@ use paxoskv_core::{CallId, Entry, Error, Generation, Lease, NextRoster, Register
 
 use super::{SwapSteps, erasable, is_decision, retry, swap, version, with_key};
 use crate::rules::{needs, sent_by};
-use paxoskv_sim::support::stepped::{World, key_at, peek};
+use paxoskv_support::stepped::{World, key_at, peek};
 
 fn end() -> Op {
     Op::End { lease: erasable().leases.remove(0) }

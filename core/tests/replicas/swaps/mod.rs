@@ -16,7 +16,7 @@ use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{CallId, Entry, Generation, KeyVersion, Lease, RequestId, Roster, SavedKey, Value};
 
 use crate::rules::sent_by;
-use paxoskv_sim::support::stepped::{World, get, key_at};
+use paxoskv_support::stepped::{World, get, key_at};
 
 /// An erasable entry with the value 0. Seat 2 is the home of its latch.
 fn erasable() -> Entry {

@@ -4,7 +4,7 @@ use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 
 use super::{SwapSteps, erasable, is_decision, replace, retry, swap, version, with_key};
 use crate::rules::{holds, needs, sent_by};
-use paxoskv_sim::support::stepped::{World, get, key_at};
+use paxoskv_support::stepped::{World, get, key_at};
 
 #[test]
 fn a_read_finds_a_revision_that_is_chosen_but_not_learned() {

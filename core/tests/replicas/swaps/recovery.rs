@@ -6,7 +6,7 @@ use paxoskv_core::{Generation, NextRoster, Rule, Rules};
 
 use super::{SwapSteps, retry, swap, with_key};
 use crate::rules::needs;
-use paxoskv_sim::support::stepped::{World, key_at, peek};
+use paxoskv_support::stepped::{World, key_at, peek};
 
 #[test]
 fn a_backup_has_a_revision_that_is_chosen_but_not_learned() {

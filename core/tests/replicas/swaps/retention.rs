@@ -8,7 +8,7 @@ use paxoskv_core::{Generation, NextRoster, Register, RequestId, SessionId};
 
 use super::{SwapSteps, replace, retry, swap, with_key};
 use crate::rules::{needs, sent_by};
-use paxoskv_sim::support::stepped::{World, get};
+use paxoskv_support::stepped::{World, get};
 
 const RETENTION: u64 = 2;
 

@@ -5,7 +5,7 @@ use paxoskv_core::{Generation, NextRoster, Register, Roster, Seat};
 
 use super::{SwapSteps, erasable, is_decision, swap, with_key};
 use crate::rules::{needs, sent_by};
-use paxoskv_sim::support::stepped::{World, key, key_at, put};
+use paxoskv_support::stepped::{World, key, key_at, put};
 
 fn with_distant_seat(world: World) -> World {
     let mut world = with_key(world);

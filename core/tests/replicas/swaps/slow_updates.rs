@@ -4,7 +4,7 @@ use paxoskv_core::wire::Op;
 use paxoskv_core::{CallId, SwapId, Value};
 
 use super::{SwapSteps, version, with_key};
-use paxoskv_sim::support::stepped::{World, key_at};
+use paxoskv_support::stepped::{World, key_at};
 
 const KEEPALIVE: u64 = (1 << 53) - 2;
 

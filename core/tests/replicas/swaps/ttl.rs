@@ -9,7 +9,7 @@ use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, Roster, Sessi
 
 use super::{SwapSteps, sent_by, version};
 use crate::rules::{holds, needs};
-use paxoskv_sim::support::stepped::{World, get};
+use paxoskv_support::stepped::{World, get};
 
 const SESSION: SessionId =
     SessionId { incarnation: Incarnation { node: NodeId([9; 16]), boot: SessionId::TTL_BOOT }, n: 0 };

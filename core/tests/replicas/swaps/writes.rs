@@ -5,7 +5,7 @@ use paxoskv_core::{Generation, SwapId};
 
 use super::{SwapSteps, erasable, is_decision, retry, swap, with_entry, with_key};
 use crate::rules::{greet, needs, sent_by};
-use paxoskv_sim::support::stepped::{World, key_at};
+use paxoskv_support::stepped::{World, key_at};
 
 fn retry_after_a_later_swap_wins(world: World) -> bool {
     let mut world = with_key(world);

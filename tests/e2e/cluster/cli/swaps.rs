@@ -1,8 +1,8 @@
 //! The CLI's commands for mutable keys.
 
+use paxoskv_harness::history::{judge, read};
 use paxoskv_harness::http::ask;
 use paxoskv_harness::processes::{Cluster, Printed, Process, Signal, run, until, write_secret};
-use paxoskv_sim::support::history::{judge, read};
 use serde_json::json;
 
 use crate::faults::kill::{length, load};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use paxoskv_harness::also_over_libp2p;
+use paxoskv_harness::history::{self, judge};
 use paxoskv_harness::processes::{Cluster, Process, Signal, until};
-use paxoskv_sim::support::history::{self, judge};
 use serde_json::Value as Json;
 
 also_over_libp2p!(

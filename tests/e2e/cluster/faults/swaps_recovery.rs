@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use paxoskv_harness::history::judge;
 use paxoskv_harness::processes::{Cluster, Signal, run, until};
-use paxoskv_sim::support::history::judge;
 
 use crate::cli::swaps::cli;
 use crate::faults::kill::{length, load};

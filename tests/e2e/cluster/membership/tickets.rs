@@ -7,7 +7,7 @@ use paxoskv_core::{NodeId, Opening, Seat, StoreId};
 use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::processes::{Cluster, Process, free_port, run, write_secret};
 use paxoskv_links::ticket::Ticket;
-use paxoskv_sim::support::messages::greeting;
+use paxoskv_support::messages::greeting;
 
 also_over_libp2p!(
     a_node_comes_in_by_a_ticket_and_back_into_its_seat,

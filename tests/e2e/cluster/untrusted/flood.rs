@@ -15,7 +15,7 @@ use paxoskv_core::transport::{Event, LinkId};
 use paxoskv_core::wire::{Message, Op, write_frame};
 use paxoskv_core::{Bucket, Key, KeyId, NodeId, Transport};
 use paxoskv_harness::processes::{Cluster, write_secret};
-use paxoskv_sim::support::messages::greeting;
+use paxoskv_support::messages::greeting;
 use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport, LinkSettings};
 use paxoskv_transport_ws::{WsConfig, WsTransport};
 

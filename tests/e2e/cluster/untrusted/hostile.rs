@@ -8,7 +8,7 @@ use paxoskv_core::wire::{Claim, write_frame};
 use paxoskv_core::{NodeId, Opening, Seat, StoreId};
 use paxoskv_harness::processes::{Cluster, PATIENCE};
 use paxoskv_links::Preface;
-use paxoskv_sim::support::messages::{greeting, messages};
+use paxoskv_support::messages::{greeting, messages};
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, RngSeed, TestRng, TestRunner};
 use tokio_tungstenite::tungstenite::{self, WebSocket, client};

@@ -14,7 +14,7 @@ use paxoskv_core::transport::{Event, LinkId};
 use paxoskv_core::wire::{Message, Op, read_frame, write_frame};
 use paxoskv_core::{Bucket, Entry, Key, KeyId, NodeId, RequestId, Transport, Value};
 use paxoskv_harness::processes::{Cluster, PATIENCE, Process};
-use paxoskv_sim::support::messages::greeting;
+use paxoskv_support::messages::greeting;
 use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport, LinkSettings, Secret};
 use tokio::time::timeout;
 

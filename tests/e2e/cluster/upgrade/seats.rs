@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use paxoskv_harness::history::judge;
 use paxoskv_harness::processes::{Cluster, Holder, Process, Signal, instead, program, until};
-use paxoskv_sim::support::history::judge;
 use xtask::history::{self, PREVIOUS_PROTOCOL};
 
 use crate::faults::kill::{length, load};

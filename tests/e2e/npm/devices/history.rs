@@ -1,6 +1,6 @@
 //! Concurrent puts, gets, swaps and erases stay linearizable through every kind of fault.
 
-use paxoskv_sim::support::history;
+use paxoskv_harness::history;
 use serde_json::json;
 use xtask::browsers::Kind::{Chromium, Firefox};
 

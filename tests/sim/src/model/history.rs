@@ -5,7 +5,7 @@ use paxoskv_core::{Effect, Error};
 
 use super::messages::number_of;
 use super::plan::{Goal, On};
-use crate::support::linear;
+use paxoskv_support::linear;
 
 /// The lease, as the checker knows it.
 const LEASE: u64 = 0;

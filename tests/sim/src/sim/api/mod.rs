@@ -82,13 +82,13 @@ use paxoskv_core::{Error, Session};
 use super::Report;
 use super::rates::Measurements;
 use super::times::Times;
-use crate::support::dice::TaskDice;
-use crate::support::virtual_time::{VirtualTimer, World};
 use aged::Aged;
 use keys::Keys;
 use network::Conditions;
 use nodes::Node;
 use oracle::Oracle;
+use paxoskv_support::dice::TaskDice;
+use paxoskv_support::virtual_time::{VirtualTimer, World};
 use scenario::{MS, Pattern, SECOND, Scenario};
 
 /// A call may take this long, for the timeouts that detect faults, plus [`BOUND_PHASES`].

@@ -13,8 +13,8 @@ use crate::previous;
 use crate::sim::disk::is_bootstrap;
 use crate::sim::paths::Taken;
 use crate::sim::quiet::Activity;
-use crate::support::dice::{Dice, Stream, Streams};
-use crate::support::virtual_time::VirtualTimer;
+use paxoskv_support::dice::{Dice, Stream, Streams};
+use paxoskv_support::virtual_time::VirtualTimer;
 
 /// The share of frames that a lossy link drops, in thousandths.
 const LOSS: u64 = 30;

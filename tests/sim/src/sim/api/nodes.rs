@@ -15,8 +15,8 @@ use paxoskv_core::{Cluster, Transport};
 
 use super::Run;
 use super::network::Fault;
-use crate::support::dice::{Dice, Stream};
-use crate::support::virtual_time::{SlowStorage, VirtualTimer, WriteTime, needs_sync};
+use paxoskv_support::dice::{Dice, Stream};
+use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer, WriteTime, needs_sync};
 
 pub(super) struct Node {
     /// After a crash, its calls fail with `Closed`.

@@ -14,7 +14,7 @@ use paxoskv_core::recipes::Holding;
 use paxoskv_core::{Generation, SessionId};
 
 use super::Checked;
-use crate::support::virtual_time::VirtualTimer;
+use paxoskv_support::virtual_time::VirtualTimer;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target {

@@ -7,7 +7,7 @@ use paxoskv_core::Settings;
 
 use super::oracle::{Mode, Target};
 use crate::sim::plan::has_lasting_faults;
-use crate::support::dice::Dice;
+use paxoskv_support::dice::Dice;
 
 pub(super) const MS: u64 = 1_000;
 pub(super) const SECOND: u64 = 1_000 * MS;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use paxoskv_core::Settings;
 
-pub use crate::support::dice::Dice;
+pub use paxoskv_support::dice::Dice;
 pub use swaps::Swaps;
 pub use swarm::{Class, Fate, Hazard, Swarm};
 

@@ -17,8 +17,8 @@ use paxoskv_core::storage::Batch;
 use paxoskv_core::{Cluster, Error, Settings, Statuses, Transport};
 
 use crate::sim::rates::{Measurements, Metric};
-use crate::support::dice::{Dice, Stream, Streams};
-use crate::support::virtual_time::{SlowStorage, VirtualTimer};
+use paxoskv_support::dice::{Dice, Stream, Streams};
+use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer};
 
 /// The number of each device that does not vote.
 pub(super) const SPECTATOR: usize = 0;

@@ -21,10 +21,10 @@ use paxoskv_core::room::{Millis, Policy};
 use paxoskv_core::{Cluster, Status};
 
 use super::rates::Measurements;
-use crate::support::dice::Stream::{Client, FaultPlan};
-use crate::support::dice::{Dice, Streams};
-use crate::support::virtual_time;
 use device::{Device, SPECTATOR, Tab, World};
+use paxoskv_support::dice::Stream::{Client, FaultPlan};
+use paxoskv_support::dice::{Dice, Streams};
+use paxoskv_support::virtual_time;
 
 const EVENTS: usize = 10;
 const MAX_PRESENT: usize = 6;

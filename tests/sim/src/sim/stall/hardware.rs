@@ -9,8 +9,8 @@ use paxoskv_core::Timer;
 use paxoskv_core::transport::Event;
 
 use super::scenario::{Fault, Scenario, Scope};
-use crate::support::dice::{Dice, Stream, Streams};
-use crate::support::virtual_time::VirtualTimer;
+use paxoskv_support::dice::{Dice, Stream, Streams};
+use paxoskv_support::virtual_time::VirtualTimer;
 
 /// The CPU time of a received frame, in addition to [`NANOS_PER_BYTE`].
 const FRAME_COST: Duration = Duration::from_micros(10);

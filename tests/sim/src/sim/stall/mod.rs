@@ -29,10 +29,10 @@ use paxoskv_core::storage::Batch;
 use paxoskv_core::{Cluster, Timer};
 
 use crate::sim::rates::{Measurements, Metric};
-use crate::support::dice::Dice;
-use crate::support::virtual_time::{SlowStorage, VirtualTimer, World, needs_sync};
 use clients::Worker;
 use hardware::Shared;
+use paxoskv_support::dice::Dice;
+use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer, World, needs_sync};
 pub use scenario::{Client, Scenario};
 use scenario::{Fault, Links, Workload};
 

@@ -14,8 +14,8 @@ use paxoskv_core::storage::{Batch, Loaded, StorageError};
 use paxoskv_core::{Cluster, Opening, Settings, Storage};
 
 use crate::sim::disk::ended_page;
-use crate::support::dice::{Dice, Stream, Streams};
-use crate::support::virtual_time::World;
+use paxoskv_support::dice::{Dice, Stream, Streams};
+use paxoskv_support::virtual_time::World;
 
 pub(super) const SPARE: u8 = 4;
 

@@ -2,11 +2,11 @@
 //! and an erase by prefix makes room.
 
 use paxoskv_core::{Cluster, Error};
+use paxoskv_support::dice::Dice;
 
 use super::OBSERVER;
 use super::fleet::Fleet;
 use super::work::SECOND;
-use crate::support::dice::Dice;
 
 /// In bytes.
 const QUOTA: u64 = 100_000;

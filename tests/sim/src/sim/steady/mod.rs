@@ -22,8 +22,8 @@ use super::Report;
 use super::quiet::{Activity, LONG, Maintenance};
 use super::rates::Measurements;
 use super::times::{SETTLING, Times};
-use crate::support::dice::Stream;
 use fleet::{Fleet, SPARE};
+use paxoskv_support::dice::Stream;
 use work::{KINDS, SECOND, SKIPS_NAMES, VISITORS_KINDS, work};
 
 const OBSERVER: u8 = 5;

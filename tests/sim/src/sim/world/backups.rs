@@ -11,7 +11,7 @@ use paxoskv_core::{CallId, Entry, Generation, KeyId, Moment, Opening, Register, 
 
 use super::{Event, World};
 use crate::sim::oracle::Ledger;
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 /// No backup is made for as long as a quorum cannot pause.
 const TIMEOUT: Duration = Duration::from_secs(6);

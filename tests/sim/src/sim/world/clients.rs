@@ -8,8 +8,8 @@ use paxoskv_core::{CallId, Lease};
 
 use super::history::{id, request};
 use super::{Event, World};
-use crate::support::dice::Stream;
-use crate::support::linear::Kind;
+use paxoskv_support::dice::Stream;
+use paxoskv_support::linear::Kind;
 
 impl World {
     /// Makes a call at a host.

@@ -5,7 +5,7 @@ use paxoskv_core::wire::PROTOCOL;
 
 use super::{Event, Host, Repair, World};
 use crate::sim::disk::Disk;
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 impl World {
     /// Stops all faults: everything is repaired, started, and of this release.

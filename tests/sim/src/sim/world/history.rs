@@ -12,7 +12,7 @@ use paxoskv_core::{
 use super::Micros;
 use crate::sim::oracle::Oracle;
 use crate::sim::plan::Plan;
-use crate::support::linear::{self, Answer, Kind, Leases, Operation};
+use paxoskv_support::linear::{self, Answer, Kind, Leases, Operation};
 
 /// An operation and where it was called.
 struct Asked {

@@ -5,7 +5,7 @@ use paxoskv_core::wire::Message;
 use super::{Micros, World};
 use crate::sim::quiet::{Activity, LONG, LONG_CHANCE, Maintenance, SHORT, is_sync};
 use crate::sim::times::SETTLING;
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 impl World {
     /// Runs until operations may be timed. Returns whether the cluster is quiet by then.

@@ -10,7 +10,7 @@ use super::{Event, Micros, World};
 use crate::sim::oracle::Route;
 use crate::sim::paths::Meanwhile;
 use crate::sim::plan::{Class, Fate, Hazard};
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 pub(super) struct Link {
     ends: [(usize, u64); 2],

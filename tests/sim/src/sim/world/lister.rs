@@ -9,7 +9,7 @@ use paxoskv_core::{Bucket, CallId, Error, Incarnation, KeyId};
 use super::history::check_state;
 use super::{Event, World};
 use crate::sim::oracle::{Choice, Ledger};
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 const LISTER: Stream = Stream::Other("lister", 0);
 

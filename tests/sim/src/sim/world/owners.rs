@@ -12,8 +12,8 @@ use paxoskv_core::{CallId, Entry, Grant, Lease, SessionId, SessionState};
 
 use super::history::{LOCK, id};
 use super::{Micros, World};
-use crate::support::dice::Stream;
-use crate::support::linear::Kind;
+use paxoskv_support::dice::Stream;
+use paxoskv_support::linear::Kind;
 
 /// How long the suspicion of a quorum may count here: the grace, until it is queried anew, and until that is checked.
 const SUSPICION: Micros = 400_000 + 150_000 + 100_000;

@@ -10,8 +10,8 @@ use super::{Event, Micros, World};
 use crate::sim::Report;
 use crate::sim::disk::{Disk, is_session};
 use crate::sim::oracle::Choice;
-use crate::support::dice::Stream;
-use crate::support::linear::Kind;
+use paxoskv_support::dice::Stream;
+use paxoskv_support::linear::Kind;
 
 const SECOND: Micros = 1_000_000;
 

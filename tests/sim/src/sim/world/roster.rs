@@ -11,7 +11,7 @@ use paxoskv_core::{
 
 use super::{Event, Host, World};
 use crate::sim::disk::Disk;
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 const OPERATOR: Stream = Stream::Other("operator", 0);
 

@@ -6,8 +6,8 @@ use paxoskv_core::{CallId, Generation, KeyVersion, Register};
 use super::World;
 use super::history::{Clients, Offer, id, swap_request};
 use crate::sim::plan::{HOT_KEYS, TTL_SESSIONS};
-use crate::support::dice::Stream;
-use crate::support::linear::{Kind, Operation};
+use paxoskv_support::dice::Stream;
+use paxoskv_support::linear::{Kind, Operation};
 
 impl Clients {
     pub(super) fn set(

@@ -6,8 +6,8 @@ use paxoskv_core::{KeyVersion, Lease};
 use super::World;
 use super::history::{Sighting, id, swap_request};
 use crate::sim::oracle::Choice;
-use crate::support::dice::Stream;
-use crate::support::linear::Kind;
+use paxoskv_support::dice::Stream;
+use paxoskv_support::linear::Kind;
 
 impl World {
     /// A tombstone ends its latch only once a quorum has the eraser's receipt. Otherwise nobody might win.

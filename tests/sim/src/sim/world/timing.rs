@@ -14,7 +14,7 @@ use crate::sim::cache::Cache;
 use crate::sim::plan::{LATE_ANSWERS, Plan};
 use crate::sim::rates::Measurements;
 use crate::sim::times::{SETTLING, Times};
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 const STOPWATCH: Stream = Stream::Other("stopwatch", 0);
 

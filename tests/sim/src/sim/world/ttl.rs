@@ -11,7 +11,7 @@ use paxoskv_core::{CallId, Entry, Error, Incarnation, KeyVersion, Lease, NodeId,
 
 use super::history::{check_in_force, check_state};
 use super::{Event, Micros, World};
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 

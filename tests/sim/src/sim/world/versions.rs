@@ -5,7 +5,7 @@ use paxoskv_core::wire::{Message, OLDEST_PROTOCOL, PROTOCOL, read_frame, write_f
 
 use super::World;
 use crate::previous;
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 impl World {
     /// Whether nodes may have the previous release. One seat bootstraps alone, and so finishes the upgrade.

@@ -8,7 +8,7 @@ use paxoskv_core::{Bucket, CallId, Entry, Generation, KeyId, KeyVersion};
 
 use super::history::{LOCK, check_state, id};
 use super::{Event, Micros, World};
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 /// The longest time between a response and a watcher's next request.
 pub(super) const MAX_PAUSE: Micros = 50_000;

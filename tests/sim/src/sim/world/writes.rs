@@ -6,7 +6,7 @@ use paxoskv_core::wire::Message;
 
 use super::{Event, Host, World};
 use crate::sim::trace;
-use crate::support::dice::Stream;
+use paxoskv_support::dice::Stream;
 
 /// A batch on its way to the disk, and the seat's replies to itself that wait for it.
 pub(in crate::sim) struct Write {

@@ -1,4 +1,5 @@
 //! What `paxoskv bench --history` writes, and its form for the checker of linearizability.
+#![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs::File;
@@ -7,7 +8,7 @@ use std::path::Path;
 
 use serde_json::Value as Json;
 
-use super::linear::{self, Answer, Kind, Operation};
+use paxoskv_support::linear::{self, Answer, Kind, Operation};
 
 /// Reads the lines of a history one by one: a long one has gigabytes.
 pub fn read(path: &Path) -> impl Iterator<Item = Json> + use<> {

@@ -1,4 +1,4 @@
-//! Test code that the checks share with other crates' tests.
+//! Test code that several crates share. None of it does I/O.
 //!
 //! | module | subject |
 //! |---|---|
@@ -6,15 +6,12 @@
 //! | [`fleet`] | such nodes, with crashes and partitions |
 //! | [`stepped`] | replicas whose inputs a test delivers one at a time |
 //! | [`linear`] | the linearizability checker |
-//! | [`history`] | histories of real processes, for that checker |
 //! | [`messages`] | generators of wire messages |
 //! | [`dice`] | seeded randomness |
 #![allow(clippy::unwrap_used, missing_docs)] // test code
 
 pub mod dice;
 pub mod fleet;
-#[cfg(unix)]
-pub mod history;
 pub mod linear;
 #[cfg(not(target_family = "wasm"))]
 pub mod messages;

@@ -9,7 +9,7 @@ use futures::task::LocalSpawnExt;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::{Cluster, Settings};
 
-use super::virtual_time::World;
+use crate::virtual_time::World;
 
 pub const SPARE: u8 = 4;
 
