@@ -1,7 +1,5 @@
 //! The benchmarks in `bench`.
 
-use std::process::Command;
-
 use crate::package;
 use crate::run::{cargo_command, command, run};
 use crate::tools::{BROWSERS, NODE, NPM, PROTOC, REDIS, setup};
@@ -40,13 +38,5 @@ fn instances() -> Result<(), String> {
 fn browser(args: &[String]) -> Result<(), String> {
     setup::tools(BROWSERS)?;
     package::build()?;
-    run(browser_command().args(args))
-}
-
-/// The command that builds and runs the benchmark of tabs.
-pub fn browser_command() -> Command {
-    let mut command = cargo_command();
-    command.args(["run", "--locked", "--quiet", "--package=xtask", "--features=browsers"]);
-    command.args(["--bin=bench_browser", "--"]);
-    command
+    run(cargo_command().args(["run", "--locked", "-q", "-p", "paxoskv-browsers", "--"]).args(args))
 }

@@ -1,8 +1,6 @@
-//! The code behind `cargo xtask`. The end-to-end tests and the benchmarks share its tools, file server and browsers.
+//! The code behind `cargo xtask`. The end-to-end tests and the benchmarks share its tools and its file server.
 
 pub mod bench;
-#[cfg(all(unix, feature = "browsers"))]
-pub mod browsers;
 pub mod certificate;
 pub mod checks;
 pub mod consumer;

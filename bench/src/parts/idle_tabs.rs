@@ -2,8 +2,7 @@
 
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
-use xtask::bench::browser_command;
-use xtask::run::output;
+use xtask::run::{cargo_command, output};
 
 /// Ten tabs with one entry of the package.
 #[derive(Serialize, Deserialize)]
@@ -15,6 +14,8 @@ pub(crate) struct IdleTabs {
 }
 
 pub(crate) fn idle_tabs() -> Result<Vec<IdleTabs>> {
-    let printed = output(browser_command().arg("idle")).context("`cargo xtask bench browser idle` failed")?;
+    let arguments = ["run", "--locked", "--quiet", "--package=paxoskv-browsers", "--", "idle"];
+    let printed =
+        output(cargo_command().args(arguments)).context("`cargo xtask bench browser idle` failed")?;
     printed.lines().map(|line| Ok(serde_json::from_str(line)?)).collect()
 }

@@ -1,7 +1,7 @@
 //! Today's package opens the IndexedDB databases that earlier releases wrote: see `tests/compat/fixtures`.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 
 use crate::releases::frozen::{import, root};
 use crate::tabs::rooms::relay;

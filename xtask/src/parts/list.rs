@@ -155,7 +155,7 @@ fn processes() -> Vec<Part> {
 
 /// A part that runs the binary in `tests/e2e/npm`.
 fn npm(name: &'static str, run: Run) -> Part {
-    let tests = ["tests/conformance", "tests/e2e/npm", "tests/rust-tabs", "web"];
+    let tests = ["tests/browser-harness", "tests/conformance", "tests/e2e/npm", "tests/rust-tabs", "web"];
     e2e(name, run).needs(&[SCRIPTS]).after(&["build/examples"]).reads(&tests).reads(MANUAL)
 }
 

@@ -1,9 +1,9 @@
 //! The options `storage` and `links` in a browser, beside IndexedDB and a native node. `web/tests` has the tests that
 //! need neither.
 
+use paxoskv_browsers::{Browser, Kind, Site, in_all_browsers};
 use paxoskv_harness::processes::{Cluster, write_secret};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, in_all_browsers};
 
 use crate::package::bundlers::tab_with;
 

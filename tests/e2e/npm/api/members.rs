@@ -1,8 +1,8 @@
 //! What a page sees of its member: iframes, `await using`, the end of the page, the status and the quorum.
 
+use paxoskv_browsers::{Browser, Kind, Site, in_both_browsers};
 use paxoskv_harness::guide::scripts;
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, in_both_browsers};
 
 use crate::support::entries::{expect, native_cluster, ws_tabs};
 use crate::tabs::basics::cluster;

@@ -1,7 +1,7 @@
 //! Mutable keys behave alike in every entry point.
 
+use paxoskv_browsers::{Browser, Call, Kind, Site, Tab, in_all_browsers};
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Browser, Call, Kind, Site, Tab, in_all_browsers};
 
 use crate::support::entries::{expect, native_cluster, ws_tabs};
 

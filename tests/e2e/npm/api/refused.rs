@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, UdpSocket};
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 in_all_browsers!(
     a_browser_that_lacks_something_is_named: long_in_firefox,

@@ -1,8 +1,8 @@
 //! A machine that has slept: its wall clock is ahead, while `performance.now()` and all timers have stood still.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_harness::processes::Cluster;
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 
 in_both_browsers!(
     members_lose_what_they_held,

@@ -1,8 +1,8 @@
 //! TTL sessions and the locks that they hold, both in the tabs' lock queue and in a native cluster.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use paxoskv_harness::processes::Cluster;
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 use crate::support::entries::{expect, native_cluster, ws_options, ws_tabs};
 

@@ -11,9 +11,9 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 
 use paxoskv::json;
+use paxoskv_browsers::{Browser, Kind, in_both_browsers};
 use paxoskv_harness::processes::{Cluster, free_port, program};
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Browser, Kind, in_both_browsers};
 
 /// Longer than a run, so that a slow machine costs no client its sessions.
 const GRACE_MS: u64 = 600_000;

@@ -1,7 +1,7 @@
 //! The buzzer and the list of who is here, at the top of the demo page.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab};
 
 pub(crate) fn text(tab: &Tab, what: &str) -> String {
     tab.run_with("return document.querySelector(given).textContent", json!(what)).as_str().unwrap().to_owned()

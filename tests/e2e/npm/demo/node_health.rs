@@ -1,9 +1,9 @@
 //! The health that a node's page opens with.
 
+use paxoskv_browsers::{Browser, Kind, Tab};
 use paxoskv_harness::http::ask;
 use paxoskv_harness::processes::Cluster;
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Tab};
 
 /// Markup, and a character that reverses the text after it.
 const ODD_NAME: &str = "%3Cimg%20src=x%3E%E2%80%AEgol";

@@ -3,9 +3,9 @@
 use std::net::TcpStream;
 use std::process::{Child, Command};
 
+use paxoskv_browsers::{Browser, Kind, Tab, in_all_browsers};
 use paxoskv_harness::processes::{Cluster, free_port, run, until};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Tab, in_all_browsers};
 
 use crate::demo::page::{cell, put, unfold, unfold_all};
 use crate::http::cross_origin::{secret, with_secret};

@@ -1,7 +1,7 @@
 //! The page, used by mouse and keyboard, in several tabs.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers, in_webkit};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_both_browsers, in_webkit};
 
 in_both_browsers!(
     a_lock_and_an_office_pass_from_tab_to_tab: long_in_firefox,

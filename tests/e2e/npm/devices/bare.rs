@@ -1,7 +1,7 @@
 //! Checks the lab without PaxosKV. If this fails, suspect the machine or the browsers.
 
+use paxoskv_browsers::Kind::{Chromium, Firefox};
 use serde_json::Value as Json;
-use xtask::browsers::Kind::{Chromium, Firefox};
 
 use super::lab::Lab;
 

@@ -4,8 +4,8 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::Stdio;
 
+use paxoskv_browsers::{Kind, in_both_browsers};
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Kind, in_both_browsers};
 
 use super::lab::{Lab, RELAY, command};
 use super::room::long_grace;

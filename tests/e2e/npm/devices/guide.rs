@@ -4,10 +4,10 @@ use std::fs;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use paxoskv_browsers::{Kind, Process, Tab};
 use paxoskv_harness::processes::program;
 use serde_json::json;
 use tempfile::TempDir;
-use xtask::browsers::{Kind, Process, Tab};
 
 use super::lab::{Lab, SERVER};
 use super::page::{address, own_seat, scan, use_phone};

@@ -1,8 +1,8 @@
 //! Concurrent puts, gets, swaps and erases stay linearizable through every kind of fault.
 
+use paxoskv_browsers::Kind::{Chromium, Firefox};
 use paxoskv_harness::history;
 use serde_json::json;
-use xtask::browsers::Kind::{Chromium, Firefox};
 
 use super::lab::{Device, Lab, RELAY};
 use super::room::{Room, on_all};

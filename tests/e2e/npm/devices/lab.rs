@@ -3,10 +3,10 @@
 use std::ops::Deref;
 use std::process::Command;
 
+use paxoskv_browsers::{self as browsers, Browser, Kind, Tab};
 use paxoskv_harness::network::{Mapping, Network};
 use paxoskv_harness::processes::Process;
 use paxoskv_harness::tls::{Authority, Issued};
-use xtask::browsers::{self, Browser, Kind, Tab};
 
 /// The machine that runs the servers.
 pub(crate) const SERVER: u8 = 1;

@@ -1,8 +1,8 @@
 //! Devices behind NATs, with coturn for STUN and TURN.
 
+use paxoskv_browsers::Kind::{Chromium, Firefox};
 use paxoskv_harness::network::Mapping;
 use serde_json::json;
-use xtask::browsers::Kind::{Chromium, Firefox};
 
 use super::lab::{Device, HOST, Lab, RELAY};
 use super::room::{Room, agree, long_grace, on_all};

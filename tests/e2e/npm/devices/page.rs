@@ -2,8 +2,8 @@
 
 use std::fs;
 
+use paxoskv_browsers::{Kind, Tab};
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Kind, Tab};
 
 use super::lab::{HOST, Lab, RELAY, SERVER, SITE};
 use crate::demo::buzzer::assert_one_winner;

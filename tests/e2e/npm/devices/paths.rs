@@ -1,7 +1,7 @@
 //! The ways between devices: data channels, the relay, and TURN.
 
+use paxoskv_browsers::Kind::{Chromium, Firefox};
 use serde_json::json;
-use xtask::browsers::Kind::{Chromium, Firefox};
 
 use super::lab::{HOST, Lab, RELAY};
 use super::room::{MIB, Room, agree, exchange_large_values, long_grace};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
+use paxoskv_browsers::{Call, Kind};
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Call, Kind};
 
 use super::lab::{Device, Lab, RELAY};
 

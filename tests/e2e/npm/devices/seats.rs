@@ -1,7 +1,7 @@
 //! Devices that reload, die or stay away.
 
+use paxoskv_browsers::Kind::{Chromium, Firefox};
 use serde_json::{Value as Json, json};
-use xtask::browsers::Kind::{Chromium, Firefox};
 
 use super::lab::{Device, Lab, RELAY};
 use super::room::{Room, agree, long_grace, on_all};

@@ -3,8 +3,8 @@
 use std::thread::sleep;
 use std::time::Duration;
 
+use paxoskv_browsers::Kind::{Chromium, Firefox};
 use serde_json::json;
-use xtask::browsers::Kind::{Chromium, Firefox};
 
 use super::lab::{Device, Lab};
 use super::room::{Room, on_all};

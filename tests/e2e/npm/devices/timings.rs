@@ -2,9 +2,9 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use paxoskv_browsers::Call;
+use paxoskv_browsers::Kind::{Chromium, Firefox};
 use serde_json::{Value as Json, json};
-use xtask::browsers::Call;
-use xtask::browsers::Kind::{Chromium, Firefox};
 
 use super::lab::{Device, Lab, RELAY};
 use super::room::Room;

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use paxoskv_browsers::Kind::{Chromium, Firefox};
+use paxoskv_browsers::{Browser, Tab};
 use serde_json::json;
-use xtask::browsers::Kind::{Chromium, Firefox};
-use xtask::browsers::{Browser, Tab};
 
 use super::lab::{Lab, RELAY, SITE};
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_harness::processes::until;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 
 use super::ENTRIES;
 use crate::manual::recipes::{load, sockets};

@@ -2,8 +2,8 @@
 
 mod chat;
 
+use paxoskv_browsers::{Browser, Kind, Site, in_both_browsers};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, in_both_browsers};
 
 in_both_browsers!(
     programs_behave_alike: long_in_firefox,

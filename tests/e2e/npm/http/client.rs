@@ -1,9 +1,9 @@
 //! `paxoskv/http` under a browser's cache and connection limit.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_harness::processes::{Cluster, run, write_secret};
 use serde_json::json;
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 
 in_both_browsers!(
     back_does_not_show_an_erased_value: long_in_firefox,

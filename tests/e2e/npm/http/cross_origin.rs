@@ -1,8 +1,8 @@
 //! The cluster by HTTP alone, in real browsers: pages of other sites with `paxoskv/http`.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use paxoskv_harness::processes::{Cluster, run, write_secret};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 in_all_browsers!(
     a_page_that_is_no_member_holds_a_lock: long_in_firefox,

@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
+use paxoskv_browsers::{Browser, Kind, Process, Site, in_both_browsers};
 use paxoskv_harness::processes::Cluster;
 use paxoskv_harness::tls::Authority;
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Process, Site, in_both_browsers};
 
 in_both_browsers!(an_https_page_uses_fetch_and_wss);
 

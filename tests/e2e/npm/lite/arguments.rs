@@ -1,7 +1,7 @@
 //! `paxoskv/lite`: each argument and option takes effect, or is named in an error or a warning.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 use crate::package::bundlers::tab_with;
 use crate::support::entries::expect;

@@ -1,7 +1,7 @@
 //! `paxoskv/lite`: tabs of one browser agree without WebAssembly.
 
+use paxoskv_browsers::{Browser, Call, Kind, Site, Tab, in_all_browsers};
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Browser, Call, Kind, Site, Tab, in_all_browsers};
 
 in_all_browsers!(
     a_lock_passes_on_when_its_holder_leaves,

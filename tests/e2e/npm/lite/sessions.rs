@@ -1,7 +1,7 @@
 //! `paxoskv/lite`: when locks and their sessions end, and what survives a lost database connection.
 
+use paxoskv_browsers::{Browser, Kind, Site, in_all_browsers};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, in_all_browsers};
 
 use crate::lite::basics::{HOLD, tabs};
 use crate::support::entries::expect;

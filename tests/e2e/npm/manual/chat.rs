@@ -3,11 +3,11 @@
 use std::io::Write;
 use std::process::{ChildStdin, Command};
 
+use paxoskv_browsers::{Browser, Kind, Site};
 use paxoskv_harness::guide::scripts;
 use paxoskv_harness::processes::{Process, Signal, free_port, instead, until};
 use serde_json::json;
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Site};
 
 const TUTORIAL: &str = include_str!("../../../../docs/start/libp2p.md");
 

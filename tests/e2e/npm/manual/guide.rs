@@ -2,10 +2,10 @@
 
 use std::net::TcpStream;
 
+use paxoskv_browsers::{Browser, Kind};
 use paxoskv_harness::guide::Reader;
 use paxoskv_harness::processes::until;
 use serde_json::json;
-use xtask::browsers::{Browser, Kind};
 
 #[test]
 fn a_page_follows_a_key_and_another_one_reads_what_its_pass_permits() {

@@ -5,12 +5,12 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_harness::guide::scripts;
 use paxoskv_harness::processes::{Cluster, until};
 use serde_json::json;
 use tokio_tungstenite::tungstenite::handshake::server::Request;
 use tokio_tungstenite::tungstenite::{WebSocket, accept_hdr};
-use xtask::browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 
 in_both_browsers!(
     a_job_is_done_once_a_day: long_in_firefox,

@@ -1,9 +1,9 @@
 //! Tabs and processes in one cluster, over libp2p.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use paxoskv_harness::processes::{Cluster, Process, free_port, write_secret};
 use serde_json::{Value as Json, json};
 use tempfile::NamedTempFile;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 in_all_browsers!(
     a_closed_tab_has_left_at_once: long_in_firefox,

@@ -1,8 +1,8 @@
 //! A tab waits for a seat in a cluster of processes, and gets one.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use paxoskv_harness::processes::{Cluster, until};
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 in_all_browsers!(
     a_tab_is_a_spare_and_gets_the_seat_of_a_lost_store: long_in_firefox,

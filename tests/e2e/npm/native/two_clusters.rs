@@ -1,8 +1,8 @@
 //! A page refuses addresses that lead to different clusters.
 
+use paxoskv_browsers::{Browser, Kind, Site, in_all_browsers};
 use paxoskv_harness::processes::{Cluster, until};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, in_all_browsers};
 
 in_all_browsers!(addresses_of_two_clusters_are_refused: long_in_firefox);
 

@@ -1,8 +1,8 @@
 //! Tabs and processes in one cluster, over WebSocket.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers, in_webkit};
 use paxoskv_harness::processes::{Cluster, Process, write_secret};
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Browser, Kind, Site, Tab, in_both_browsers, in_webkit};
 
 in_both_browsers!(
     a_lost_store_is_replaced_by_a_spare: long_in_firefox,

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use paxoskv_browsers::{Browser, Kind, Process, Site, Tab};
 use serde_json::json;
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Process, Site, Tab};
 
 use crate::support::bounded::bounded;
 
@@ -202,7 +202,7 @@ fn every_bundler_builds_a_room_that_survives_a_reload() {
 #[test]
 fn vitest_runs_the_package_in_node_jsdom_and_a_browser() {
     let project = project("vitest");
-    let chromium = xtask::tools::CHROMIUM.need().unwrap();
+    let chromium = paxoskv_browsers::CHROMIUM.need().unwrap();
     let arguments = ["run", "--testTimeout=60000"];
     succeed(tool("vitest", project.path()).args(arguments).env("CHROMIUM", chromium));
 }

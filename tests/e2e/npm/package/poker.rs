@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use serde_json::json;
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 
 use super::bundlers::{ROOMS_WASM, bundle_with};
 use crate::tabs::rooms::relay;

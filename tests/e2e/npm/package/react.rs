@@ -1,7 +1,7 @@
 //! The hooks for React, in a page that a bundler has made.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 in_all_browsers!(one_tab_leads_and_all_see_it: long_in_firefox);
 

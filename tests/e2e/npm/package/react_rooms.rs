@@ -1,7 +1,7 @@
 //! `useRoom` and `usePresence`, in `StrictMode`.
 
+use paxoskv_browsers::{Browser, Kind, Tab};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Tab};
 
 use super::bundlers::{ROOMS_WASM, bundle_with, tab_of};
 use super::react::HOOKS;

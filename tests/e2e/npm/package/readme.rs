@@ -5,10 +5,10 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use paxoskv_browsers::{Browser, Kind, Site};
 use paxoskv_harness::network::Network;
 use paxoskv_harness::processes::{Process, instead};
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Site};
 use xtask::markdown::{blocks, dependency_options};
 use xtask::published::{self, VERSION};
 use xtask::run::{cargo_command, root, run};

@@ -4,8 +4,8 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
+use paxoskv_browsers::Process;
 use paxoskv_harness::processes::{Cluster, Shell, free_port, instead, rolling};
-use xtask::browsers::Process;
 
 use crate::support::bounded::bounded;
 

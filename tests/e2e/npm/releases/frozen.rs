@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use paxoskv_browsers::{Browser, Kind, Process, Site, Tab, in_both_browsers};
 use paxoskv_harness::processes::Cluster;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Process, Site, Tab, in_both_browsers};
 
 use crate::support::bounded::bounded;
 

@@ -1,7 +1,7 @@
 //! A page of a newer release meets tabs of the one before, which have been open since then.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 use crate::support::entries::expect;
 use crate::tabs::rooms::relay;

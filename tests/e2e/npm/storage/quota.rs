@@ -1,8 +1,8 @@
 //! Seats in IndexedDB under their own quota, and under one that the browser enforces.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use serde_json::json;
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 
 use crate::support::entries::expect;
 

@@ -1,7 +1,7 @@
 //! Stores that the browser deletes or closes while tabs have them open.
 
+use paxoskv_browsers::{Browser, Kind, Site, in_all_browsers};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, in_all_browsers};
 
 use crate::tabs::basics::cluster;
 

@@ -1,8 +1,8 @@
 //! Helpers for tests of behaviour that several entry points share.
 
+use paxoskv_browsers::{Browser, Site, Tab};
 use paxoskv_harness::processes::Cluster;
 use serde_json::{Value as Json, json};
-use xtask::browsers::{Browser, Site, Tab};
 
 /// Its grace is longer than a test, so that a slow machine costs no tab its ordinary sessions.
 #[track_caller]

@@ -1,9 +1,9 @@
 //! Tabs of one browser form a cluster, with a server for files alone.
 
+use paxoskv_browsers::{Browser, Kind, Site, THROTTLED, Tab, in_both_browsers, in_webkit};
 use paxoskv_harness::guide::scripts;
 use serde_json::json;
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Site, THROTTLED, Tab, in_both_browsers, in_webkit};
 
 in_both_browsers!(
     a_lock_goes_to_those_who_wait_in_their_order: long_in_firefox,

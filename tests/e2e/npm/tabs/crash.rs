@@ -1,7 +1,7 @@
 //! Tabs that crash, are closed or reloaded, as seats, observers and holders of locks.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 
 in_both_browsers!(
     a_lock_passes_on_with_a_higher_token,

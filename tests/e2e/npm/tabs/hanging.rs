@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use paxoskv_browsers::{Browser, Kind, Site, THROTTLED, Tab, in_both_browsers, in_webkit};
 use serde_json::json;
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Site, THROTTLED, Tab, in_both_browsers, in_webkit};
 
 in_both_browsers!(
     a_discarded_tab_has_left: long_in_firefox,

@@ -1,7 +1,7 @@
 //! Many more tabs than seats.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 in_all_browsers!(many_tabs_are_one_cluster: long);
 

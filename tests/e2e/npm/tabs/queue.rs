@@ -1,8 +1,8 @@
 //! Locks among tabs alone, which queue in the browser: `docs/internals/protocol.md#locks-among-tabs`.
 
+use paxoskv_browsers::{Browser, Kind, Site, in_both_browsers, in_webkit};
 use serde_json::json;
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Site, in_both_browsers, in_webkit};
 
 use crate::tabs::basics::cluster;
 

@@ -1,7 +1,7 @@
 //! Ordinary departures from a room with the default times. Each origin is a device, in Chromium and Firefox by turns.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab};
 
 use super::rooms::relay;
 

@@ -3,9 +3,9 @@
 
 use std::fs;
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 use super::room_departures::count;
 use super::rooms::relay;

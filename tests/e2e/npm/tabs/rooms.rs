@@ -2,9 +2,9 @@
 
 use std::process::Command;
 
+use paxoskv_browsers::{Browser, Kind, Process, Site, Tab, in_all_browsers};
 use paxoskv_harness::processes::{free_port, program};
 use serde_json::{Value, json};
-use xtask::browsers::{Browser, Kind, Process, Site, Tab, in_all_browsers};
 
 in_all_browsers!(
     tabs_share_one_seat_until_the_room_is_deleted,

@@ -1,8 +1,8 @@
 //! `cluster.lock` does what `navigator.locks.request` does, as far as that makes sense beyond one browser: both are asked the same, and
 //! answer the same. What differs is in `docs/concepts/comparison.md`.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 in_all_browsers!(a_lock_is_like_a_web_lock, tabs_share_steal_and_see_who_waits: long_in_firefox);
 

@@ -1,7 +1,7 @@
 //! Workers are members, too: dedicated, shared and service workers.
 
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
-use xtask::browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 
 in_all_browsers!(
     a_dedicated_worker_is_a_member,

@@ -1,16 +1,16 @@
 //! Running browsers. Starting one costs more CPU than most tests, so a test takes over the browser of an earlier one.
 //!
-//! That is safe because each [`Site`](super::Site) is an origin that no earlier test has used.
+//! That is safe because each [`Site`](crate::Site) is an origin that no earlier test has used.
 
 use std::path::Path;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use crate::tools;
 use serde_json::{Value as Json, json};
 use thirtyfour::error::WebDriverResult;
 use thirtyfour::{Capabilities, TimeoutConfiguration, WebDriver, WebDriverBuilder, WindowHandle};
 use tokio::runtime::Runtime;
+use xtask::tools;
 
 use super::driver::Driver;
 use super::{Kind, PATIENCE, THROTTLED};

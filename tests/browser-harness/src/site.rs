@@ -5,9 +5,9 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 use std::process::Command;
 use std::sync::{LazyLock, Mutex};
 
-use crate::history::{self, future};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
+use xtask::history::{self, future};
 
 const BARE: &str = include_str!("bare.html");
 
@@ -50,7 +50,7 @@ impl Site {
     #[track_caller]
     pub fn bundled() -> Self {
         static BUNDLES: LazyLock<[Vec<u8>; 3]> = LazyLock::new(|| ENTRIES.map(|(_, entry)| bundle(entry)));
-        let (folder, package) = (Self::files(), crate::package::folder().join("pkg"));
+        let (folder, package) = (Self::files(), xtask::package::folder().join("pkg"));
         for ((page, entry), bundle) in ENTRIES.iter().zip(&*BUNDLES) {
             let directory = folder.path().join("bundled").join(entry);
             std::fs::create_dir(&directory).unwrap();
@@ -68,7 +68,7 @@ impl Site {
 
     #[track_caller]
     fn files() -> TempDir {
-        let package = crate::package::folder().join("pkg");
+        let package = xtask::package::folder().join("pkg");
         assert!(package.join("paxoskv.js").exists(), "there is no package: `cargo xtask web` builds it");
         let folder = TempDir::new().unwrap();
         std::fs::write(folder.path().join("worker.js"), include_str!("worker.js")).unwrap();
@@ -96,12 +96,12 @@ impl Site {
         let react = folder.path().join("react");
         std::fs::create_dir(&react).unwrap();
         std::fs::write(react.join("index.html"), include_str!("react.html")).unwrap();
-        for file in [crate::package::examples().join("leader.js"), package.join("paxoskv_bg.wasm")] {
+        for file in [xtask::package::examples().join("leader.js"), package.join("paxoskv_bg.wasm")] {
             std::os::unix::fs::symlink(&file, react.join(file.file_name().unwrap())).unwrap();
         }
         std::os::unix::fs::symlink(package, folder.path().join("pkg")).unwrap();
-        std::os::unix::fs::symlink(crate::package::folder().join("www"), folder.path().join("www")).unwrap();
-        let rust = crate::run::root().join(crate::rust_tabs::CLIENT);
+        std::os::unix::fs::symlink(xtask::package::folder().join("www"), folder.path().join("www")).unwrap();
+        let rust = xtask::run::root().join(xtask::rust_tabs::CLIENT);
         std::os::unix::fs::symlink(rust, folder.path().join("rust")).unwrap();
         folder
     }
@@ -120,7 +120,7 @@ impl Site {
         let server =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let path = folder.path().to_path_buf();
-        server.spawn(async move { crate::serve::serve(listener, &path).await.map(|never| match never {}) });
+        server.spawn(async move { xtask::serve::serve(listener, &path).await.map(|never| match never {}) });
         Self { address, _server: server, _folder: folder }
     }
 
@@ -176,7 +176,7 @@ impl Site {
 }
 
 fn bundle(entry: &str) -> Vec<u8> {
-    let web = crate::package::folder();
+    let web = xtask::package::folder();
     let mut esbuild = Command::new(web.join("node_modules/.bin/esbuild"));
     esbuild.arg(web.join("pkg").join(entry).join("paxoskv.js")).args(["--bundle", "--format=esm"]);
     let output = esbuild.output().expect("`cargo xtask web` installs esbuild");

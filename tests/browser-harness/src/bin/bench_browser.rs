@@ -22,8 +22,8 @@ fn main() {
 mod measure {
     use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+    use paxoskv_browsers::{Browser, Kind, Site, Tab};
     use serde_json::{Value as Json, json};
-    use xtask::browsers::{Browser, Kind, Site, Tab};
 
     /// The duration of each load.
     const SECONDS: f64 = 4.0;

@@ -5,6 +5,7 @@
 //! The browsers are Chromium, Firefox and `WebKitGTK`. Only Chromium can freeze a tab or clear site data. `WebKitGTK`
 //! cannot crash or discard a single tab, or keep data across restarts. Tests reuse running browsers, and are isolated
 //! by origin. Many load the package as one bundle, which is cheaper than its modules.
+#![cfg(unix)]
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod driver;
@@ -27,8 +28,8 @@ pub use driver::Process;
 use instance::Instance;
 pub use site::Site;
 pub use tab::{Call, Tab, Thrown};
-
-pub use crate::{in_all_browsers, in_both_browsers, in_webkit};
+pub use xtask::rust_tabs;
+pub use xtask::tools::CHROMIUM;
 
 /// How long a browser may take for what it is asked.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -86,7 +87,7 @@ macro_rules! in_browser {
         #[test]
         $(#[$ignore])?
         fn $test() {
-            super::$test($crate::browsers::Kind::$kind);
+            super::$test($crate::Kind::$kind);
         }
     };
 }
