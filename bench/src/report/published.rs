@@ -3,9 +3,7 @@
 use super::blocks::Blocks;
 use super::markdown::{Table, callers, count, mebibytes, range, spread};
 use crate::load::{Latencies, Op, Timeline, Workload};
-use crate::parts::comparison::{
-    CACHED_GETS, GETS, LONG_LISTS, ONE_PUT, PUTS, SHORT_LISTS, SWAPS,
-};
+use crate::parts::comparison::{CACHED_GETS, GETS, LONG_LISTS, ONE_PUT, PUTS, SHORT_LISTS, SWAPS};
 use crate::parts::{CLIENT_KINDS, FAULT_OPS, Failovers, Large, Regions, Rows, Sample, Upkeep};
 use crate::results::{Measure, P50_MS, P99_MS, RATE, Results, Spread};
 use crate::systems::Name;

@@ -27,8 +27,9 @@ pub(super) fn versions(measured: &Measured) -> Vec<String> {
         }
         Devices(_) => vec![named("Chromium", CHROMIUM), named("Firefox", FIREFOX)],
         IdleTabs(_) => vec![named("Chromium", CHROMIUM)],
-        Large(_) | Faults(_) | Sessions(_) | Maintenance(_) | Clients(_) | NewNames(_)
-        | Failed(_) => Vec::new(),
+        Large(_) | Faults(_) | Sessions(_) | Maintenance(_) | Clients(_) | NewNames(_) | Failed(_) => {
+            Vec::new()
+        }
     }
 }
 

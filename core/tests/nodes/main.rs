@@ -5,53 +5,16 @@
 
 mod support;
 
-mod aftermath;
-mod arguments;
-mod busy_keys;
-mod cancellation;
-mod cluster;
-mod compaction;
-mod contention;
-mod disks;
-mod fairness;
-#[cfg(not(target_family = "wasm"))]
-mod handles;
+mod calls;
+mod coordination;
+mod expiry;
 #[cfg(not(target_family = "wasm"))]
 mod instances;
-#[cfg(not(target_family = "wasm"))]
-mod keys;
-mod leases;
 #[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
 mod locks;
-#[cfg(not(target_family = "wasm"))]
-mod logs;
-mod maps;
-mod membership;
-mod messages;
-#[cfg(not(target_family = "wasm"))]
-mod missed_erases;
 #[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
 mod mutations;
-mod numbers;
-mod prefix_erase;
-mod quota;
-mod recipes;
-mod registrations;
-mod restarts;
-mod restore;
-#[cfg(not(target_family = "wasm"))]
-mod shared_watches;
-mod shares;
-mod sleep;
-mod sliding;
-mod sliding_quota;
-#[cfg(not(target_family = "wasm"))]
-mod sliding_rivals;
-mod slow_writers;
-mod survey;
-mod swaps;
-mod text_updates;
-mod timeouts;
-mod ttl;
-mod update_if;
-mod with_quorum;
+mod rivals;
+mod seats;
+mod values;
+mod watches;

@@ -2,7 +2,8 @@
 
 use paxoskv_core::{Rule, Rules};
 
-use crate::{restore, ttl};
+use crate::expiry::ttl;
+use crate::seats::restore;
 
 #[test]
 fn ttl_from_sending() {

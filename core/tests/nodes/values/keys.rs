@@ -14,7 +14,7 @@ use tracing::{Event, Level, Metadata, Subscriber};
 
 use paxoskv_support::virtual_time::World;
 
-const TABLE: &str = include_str!("../keys.tsv");
+const TABLE: &str = include_str!("../../keys.tsv");
 
 #[derive(Serialize)]
 struct Fields {

@@ -6,7 +6,7 @@ use paxoskv_core::wire::Message;
 use paxoskv_support::dice::Dice;
 use paxoskv_support::stepped::{World, key, put};
 
-use crate::copies::{COPY, refused, with_snapshot};
+use super::copies::{COPY, refused, with_snapshot};
 
 const SEEDS: u64 = 60;
 

@@ -9,7 +9,7 @@ use paxoskv_core::memory::{MemoryStorage, MemoryTransport};
 use paxoskv_core::transport::{CloseReason, Event, LinkId};
 use paxoskv_core::{Cluster, Timer, Transport};
 
-use crate::membership::{assert_fails, seat, single, start_on, three};
+use super::membership::{assert_fails, seat, single, start_on, three};
 use paxoskv_support::virtual_time::{World, test};
 
 const STEP: Duration = Duration::from_millis(100);

@@ -1,0 +1,11 @@
+//! Leases, sessions and keys with a TTL.
+
+mod leases;
+mod registrations;
+mod restarts;
+mod sleep;
+mod sliding;
+mod sliding_quota;
+#[cfg(not(target_family = "wasm"))]
+mod sliding_rivals;
+pub(crate) mod ttl;

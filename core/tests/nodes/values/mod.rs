@@ -1,0 +1,11 @@
+//! Keys and their values: encoding, swaps, updates and erases.
+
+#[cfg(not(target_family = "wasm"))]
+mod keys;
+#[cfg(not(target_family = "wasm"))]
+mod missed_erases;
+mod numbers;
+mod prefix_erase;
+mod swaps;
+mod text_updates;
+mod update_if;

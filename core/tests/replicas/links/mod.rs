@@ -1,0 +1,8 @@
+//! Links, addresses and what peers may send.
+
+mod addresses;
+mod duplicate_links;
+mod full;
+mod hostile;
+mod slow_links;
+mod status;

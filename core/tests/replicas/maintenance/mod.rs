@@ -1,0 +1,6 @@
+//! Backups and compaction.
+
+mod backup;
+mod forgetting;
+mod pauses;
+mod retiring;

@@ -1,0 +1,5 @@
+//! Listings and prefix watches.
+
+mod caches;
+mod listings;
+mod watches;

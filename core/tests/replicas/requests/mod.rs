@@ -1,0 +1,7 @@
+//! Routing, hedging and the latency of requests.
+
+mod asking;
+mod distance;
+mod hedging;
+mod late_events;
+mod traces;

@@ -1,0 +1,8 @@
+//! Bootstrap and reconfiguration.
+
+mod bootstraps;
+mod founders;
+mod large_transfers;
+mod replacing;
+mod resizing;
+mod upgrade;

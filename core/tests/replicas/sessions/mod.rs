@@ -1,0 +1,7 @@
+//! The failure detector, clocks and the keys of sessions.
+
+mod clocks;
+mod extensions;
+mod overlaps;
+mod scans;
+mod suspicion;
