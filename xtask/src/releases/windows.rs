@@ -32,16 +32,18 @@ pub fn check() -> Result<(), String> {
     setup::add_target(WINDOWS)?;
     let folder = target().join(WINDOWS).join("debug");
     random_numbers(&folder.join("deps")).map_err(|error| format!("{}: {error}", folder.display()))?;
+    let test = |which: &[&str]| {
+        run(cargo_command()
+            .args(["test", "--locked", "--profile", "dev", "--target", WINDOWS])
+            .args(TESTED)
+            .args(which)
+            .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", WINE.need()?)
+            .env("WINEPREFIX", target().join("wine"))
+            .env("WINEDEBUG", "-all"))
+    };
     // Wine has a file system of its own, on which to cut and change a store at every single byte takes hours.
-    let which = ["--lib", "--test", "program", "--", "--include-ignored", "--skip", "storage::tests::bytes"];
-    run(cargo_command()
-        .args(["test", "--locked", "--profile", "dev", "--target", WINDOWS])
-        .args(TESTED)
-        .args(which)
-        .args(["--skip", "more_seeds"])
-        .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", WINE.need()?)
-        .env("WINEPREFIX", target().join("wine"))
-        .env("WINEDEBUG", "-all"))
+    test(&["--lib", "--", "--include-ignored", "--skip", "storage::tests::bytes", "--skip", "more_seeds"])?;
+    test(&["--test", "public", "--", "--include-ignored", "program::"])
 }
 
 /// Puts the library where the tests find it, and where the program does that they start.

@@ -23,7 +23,7 @@ const RUST_SOURCES: [&str; 5] = [
     "../README.md",
     "../node/examples/job.rs",
     "../node/examples/service.rs",
-    "../node/tests/embedding/recipes.rs",
+    "../node/tests/public/embedding/recipes.rs",
     "../web/examples/rust-tabs/src/lib.rs",
 ];
 

@@ -1,13 +1,11 @@
 //! The crate as an application uses it.
-#![cfg(feature = "cli")]
-#![allow(clippy::unwrap_used)]
 
 mod decoding;
 mod failover;
 mod instances;
 mod lifecycle;
 mod recipes;
-#[path = "../../examples/service.rs"]
+#[path = "../../../examples/service.rs"]
 #[expect(dead_code, reason = "`main` listens on a fixed port")]
 mod service;
 mod updates;

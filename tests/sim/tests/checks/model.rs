@@ -9,9 +9,6 @@ use paxoskv_sim::model::{Explored, Search, Small, all_worlds, explore, swaps};
 use paxoskv_sim::sim::broken;
 use paxoskv_sim::spec::{Bounds, Rule, Spec, bounds};
 
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 /// The most steps in a search that has to finish: of a whole world, or for a counterexample.
 const MOST_STEPS: usize = 1_600_000;
 
@@ -174,7 +171,7 @@ fn the_specification_needs_each_rule() {
 
 #[test]
 fn safety_argument_names_real_functions_and_rules() {
-    const PAGE: &str = include_str!("../../../docs/internals/protocol.md");
+    const PAGE: &str = include_str!("../../../../docs/internals/protocol.md");
     let section = PAGE.split("\n## ").find(|section| section.starts_with("Safety argument")).unwrap();
     let claims =
         section.lines().map(|line| line.split(" | ").collect::<Vec<_>>()).filter(|cells| cells.len() == 4);

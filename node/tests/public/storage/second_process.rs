@@ -1,12 +1,11 @@
 //! A second process that opens a store in use gets a clear error; once the first has ended, it does not.
 
-mod support;
-use support::*;
-
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 
 use paxoskv::storage::LogStorage;
+
+use super::*;
 
 const DIR: &str = "PAXOSKV_TEST_HOLDER_DIR";
 
@@ -21,7 +20,11 @@ fn a_second_process_is_told_that_the_store_is_in_use() {
     }
     let (dir, before) = filled();
     let mut holder = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "a_second_process_is_told_that_the_store_is_in_use", "--nocapture"])
+        .args([
+            "--exact",
+            "storage::second_process::a_second_process_is_told_that_the_store_is_in_use",
+            "--nocapture",
+        ])
         .env(DIR, dir.path())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

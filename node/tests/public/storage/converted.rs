@@ -1,16 +1,13 @@
 //! The store of an earlier version, a redb file, is read once and goes on as a log.
 
-#![allow(clippy::unwrap_used)] // also in helpers: a test that cannot go on has failed
-
-mod support;
-use support::*;
-
 use std::path::Path;
 
 use paxoskv::storage::LogStorage;
 use paxoskv_core::Opening;
 use paxoskv_core::storage::Loaded;
 use redb::{Database, TableDefinition};
+
+use super::*;
 
 const META: TableDefinition<'static, &[u8], &[u8]> = TableDefinition::new("paxoskv.meta");
 const RECORDS: TableDefinition<'static, &[u8], &[u8]> = TableDefinition::new("paxoskv.records");

@@ -8,9 +8,6 @@ use paxoskv_sim::replay::{self, Coverage, Step};
 use paxoskv_sim::sim;
 use paxoskv_sim::sim::plan::{self, CYCLES, FORGETTING, HOT_KEYS, LATE_ANSWERS, LEASES, RESIZES, SWAPS};
 
-#[global_allocator]
-static ALLOCATOR: sim::Allocator = sim::Allocator::new(mimalloc::MiMalloc);
-
 /// How many schedules a disabled rule may survive.
 const SEEDS: u64 = 2_000;
 

@@ -1,7 +1,5 @@
 //! Numbers with a point are the same number after they were shown as JSON text and read again.
 
-#![allow(clippy::unwrap_used)] // what is written here is known to be sound
-
 use paxoskv::json;
 
 /// Each half-precision number, and doubles whose shortest texts are long.

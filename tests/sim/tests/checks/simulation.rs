@@ -1,7 +1,5 @@
 //! Thousands of schedules of whole clusters. Invariants hold in each, and latencies are judged as rates.
 
-#![allow(clippy::unwrap_used)] // a test that cannot go on has failed
-
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Mutex;
@@ -14,9 +12,6 @@ use paxoskv_sim::sim::rates::{Metric, Sample};
 use paxoskv_sim::sim::stall::{self, Client, Scenario};
 use paxoskv_sim::sim::{self, plan};
 use paxoskv_support::dice::{Stream, Streams, TaskDice};
-
-#[global_allocator]
-static ALLOCATOR: sim::Allocator = sim::Allocator::new(mimalloc::MiMalloc);
 
 #[test]
 fn schedules_keep_every_guarantee() {

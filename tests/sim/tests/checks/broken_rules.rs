@@ -6,7 +6,6 @@
 //! 2. Guard the code with it, as `Acceptor::prepare` does with `keep_promises()`.
 //! 3. List it here: in `found!` if the simulation detects its absence, in `BY_MODEL` if a world in
 //!    `tests/sim/src/model/broken.rs` does, or in `BY_STEPS` if a scripted test does. An unlisted rule fails the test.
-#![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 
 use paxoskv_core::{Rule, Rules};
 use paxoskv_sim::model::broken::BROKEN;
@@ -17,9 +16,6 @@ use paxoskv_sim::sim::plan::{
 };
 use paxoskv_sim::sim::rates::{Measurements, Metric, Sample};
 use paxoskv_sim::sim::stall::{self, Client, Scenario};
-
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// How many schedules a broken rule may survive.
 const SEEDS: u64 = 20_000;

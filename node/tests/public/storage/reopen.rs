@@ -1,11 +1,10 @@
 //! What was applied is there when the store is opened again, and only that.
 
-mod support;
-use support::*;
-
 use paxoskv::storage::LogStorage;
 use paxoskv_core::Opening;
 use paxoskv_core::storage::Loaded;
+
+use super::*;
 
 #[test]
 fn each_opening_of_a_store_is_counted() {
@@ -56,7 +55,7 @@ fn what_was_applied_survives_a_process_that_is_killed_right_after() {
     }
     let dir = tempfile::tempdir().unwrap();
     let child = std::process::Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "what_was_applied_survives_a_process_that_is_killed_right_after"])
+        .args(["--exact", "storage::reopen::what_was_applied_survives_a_process_that_is_killed_right_after"])
         .env(DIR, dir.path())
         .output()
         .unwrap();

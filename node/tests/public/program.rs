@@ -1,9 +1,6 @@
 //! The program from the outside, as far as it needs no other node: its help, its errors, its exit statuses, and the
 //! demo as a script.
 
-#![cfg(feature = "cli")]
-#![allow(clippy::unwrap_used)]
-
 use std::io::Write;
 use std::process::{Command, Output, Stdio};
 

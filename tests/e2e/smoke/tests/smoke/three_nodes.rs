@@ -1,6 +1,4 @@
 //! Three processes are one store: what is put at one of them, all of them answer, on the command line.
-#![cfg(unix)]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 
 use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::processes::{Cluster, Signal, run, until};
