@@ -1,5 +1,7 @@
 //! Mutation tests: with any one rule disabled, the simulation must fail within a few thousand schedules.
 //!
+//! These searches test the simulation rather than the product, so they are in the long tier.
+//!
 //! To add a rule:
 //!
 //! 1. Add it to `rules!` in `core/src/rules`, with a counterexample.
@@ -191,6 +193,7 @@ fn first_find(rule: &str) -> Option<(u64, String)> {
 
 /// These rules have scripted tests too. This shows that the workloads of whole nodes still reach them.
 #[test]
+#[ignore = "long"]
 fn whole_nodes_show_bugs_of_locks_and_progress() {
     for (kind, rule) in [
         (sim::plan::API, "unknown_sessions_are_gone"),
@@ -208,6 +211,7 @@ fn whole_nodes_show_bugs_of_locks_and_progress() {
 }
 
 #[test]
+#[ignore = "long"]
 fn rooms_stop_without_their_rules() {
     for rule in BY_ROOMS {
         let rules = sim::broken(rule).unwrap_or_else(|why| panic!("{why}"));
@@ -240,6 +244,7 @@ fn assert_scenarios_exceed(metric: Metric, without: Rule, scenarios: &[Scenario]
 }
 
 #[test]
+#[ignore = "long"]
 fn recovery_rate_can_fail() {
     // On slow links, these plans compact without a break.
     let plans = (FORGETTING..).map(Plan::new).filter(|plan| plan.delay >= 30_000 && plan.forget <= 100);
@@ -247,11 +252,13 @@ fn recovery_rate_can_fail() {
 }
 
 #[test]
+#[ignore = "long"]
 fn share_rate_can_fail() {
     assert_schedules_exceed(Metric::Shares, Rule::SeatsTakeTurns, (sim::plan::API..).take(4_000));
 }
 
 #[test]
+#[ignore = "long"]
 fn stall_rates_can_fail() {
     let scenarios = Scenario::with_faults(Client::Embedded, 1);
     assert_scenarios_exceed(Metric::StallLatency, Rule::HedgeAtSlowSeats, &scenarios);
@@ -259,6 +266,7 @@ fn stall_rates_can_fail() {
 }
 
 #[test]
+#[ignore = "long"]
 fn hedging_rate_can_fail() {
     let mut scenarios = Scenario::healthy(Client::Observer);
     scenarios.reverse(); // Distant links first.
@@ -266,6 +274,7 @@ fn hedging_rate_can_fail() {
 }
 
 #[test]
+#[ignore = "long"]
 fn departure_rate_can_fail() {
     let run = |seed| Rules::without(Rule::HedgeAtSlowSeats).on_thread(move || Ok(sim::rooms::run(seed)?.1));
     assert_exceeds_rate(Metric::Departure, (1..2_000).step_by(4).map(|seed| (seed, run(seed))));
@@ -274,6 +283,7 @@ fn departure_rate_can_fail() {
 macro_rules! found {
     ($($rule:ident),* $(,)?) => {
         $(#[test]
+        #[ignore = "long"]
         fn $rule() {
             let (n, what) = first_find(stringify!($rule)).expect("the simulation passes without this rule");
             println!("{}: schedule {n} of its kind: {}", stringify!($rule), what.lines().next().unwrap_or_default());
