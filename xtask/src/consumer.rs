@@ -29,22 +29,18 @@ fn cargo(application: &Path, arguments: &[&str]) -> Result<(), String> {
     run(cargo_command().args(arguments).current_dir(application).env("CARGO_TARGET_DIR", path("target")))
 }
 
-/// Builds the application with the README's features, and with the HTTP API. With the default features, it only
-/// resolves the dependencies.
-pub(crate) fn build() -> Result<(), String> {
+/// Adds the crate with the README's features, with the HTTP API and with the default features, and checks the
+/// versions and features that Cargo resolves.
+pub(crate) fn resolve() -> Result<(), String> {
     let readme = read(&root().join("README.md"))?;
     let (source, options) = (format!("version = {VERSION:?}"), dependency_options(&readme)?);
+    let locked = read(&root().join(SOURCE).join("Cargo.lock"))?;
 
-    let small = create("small", &format!("{source},{options}"))?;
-    let tutorial = read(&root().join("docs/start/rust.md"))?;
-    write(&small.join("tests/failover.rs"), failover_test(&tutorial)?)?;
-    // The long tier runs it, in an empty directory.
-    write(&small.join("examples/readme.rs"), blocks(&readme, "rust").collect::<Vec<_>>().join("\n\n"))?;
-    cargo(&small, &["test", "--no-run", "--test", "failover", "--example", "readme"])?;
-    check_versions(&read(&root().join(SOURCE).join("Cargo.lock"))?, &read(&small.join("Cargo.lock"))?)?;
-
-    let http = create("http", &format!("{source},{}", options.replace("\"ws", "\"http")))?;
-    cargo(&http, &["test", "--no-run", "--test", "http"])?;
+    for (name, options) in [("small", options.to_owned()), ("http", options.replace("\"ws", "\"http"))] {
+        let application = create(name, &format!("{source},{options}"))?;
+        cargo(&application, &["update", "--quiet", "--workspace"])?;
+        check_versions(&locked, &read(&application.join("Cargo.lock"))?)?;
+    }
 
     // libp2p pins wasm-bindgen. This is the remedy in `docs/start/rust.md`.
     let full = create("full", &source)?;
@@ -79,9 +75,11 @@ pub(crate) fn build_chat() -> Result<(), String> {
     check_versions(&read(&from.join("Cargo.lock"))?, &read(&to.join("Cargo.lock"))?)
 }
 
-/// Runs the application that [`build`] has built, and its tests.
+/// Builds and runs the application, its tests, and the test of the Rust tutorial.
 pub(crate) fn test() -> Result<(), String> {
+    resolve()?;
     let small = path("small");
+    write(&small.join("tests/failover.rs"), failover_test(&read(&root().join("docs/start/rust.md"))?)?)?;
     certificate::self_signed(&small, &["127.0.0.1".to_owned()])?;
     cargo(&small, &["run", "--locked"])?;
     cargo(&small, &["test", "--locked", "--test", "failover"])?;

@@ -1,10 +1,10 @@
-//! `cargo xtask web --serve`: serves the demo page and a room relay on one port.
+//! `cargo xtask web`: builds the npm package. With `--serve`, it serves the demo page and a room relay on one port.
 
 use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::Command;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 
 use crate::run::{cargo, target};
 use crate::{certificate, package};
@@ -12,9 +12,19 @@ use crate::{certificate, package};
 /// The same build as `cargo demo`, which compiles fastest.
 const BUILD: &str = "build --locked --profile demo --package paxoskv --no-default-features --features cli";
 
-/// Whether and how to serve the page.
+/// An entry of the package that can be built alone.
+#[derive(Clone, Copy, ValueEnum)]
+enum Entry {
+    /// `paxoskv/node`
+    Node,
+}
+
+/// What to build, and whether and how to serve the page.
 #[derive(Args)]
 pub struct Options {
+    /// Build only this entry's WebAssembly, which is much quicker [default: all entries]
+    #[arg(conflicts_with = "serve")]
+    entry: Option<Entry>,
     /// Then serve the page and a room relay on this port [default: 8000]
     #[arg(long, value_name = "PORT", num_args = 0..=1, default_missing_value = "8000")]
     serve: Option<u16>,
@@ -38,6 +48,9 @@ pub struct Options {
 ///
 /// A build failed, or the port or the certificate cannot be used.
 pub fn build_and_serve(options: Options) -> Result<(), String> {
+    if let Some(Entry::Node) = options.entry {
+        return package::build_for_node();
+    }
     let Some(port) = options.serve else { return package::build() };
     let mut tls = options.tls_cert.zip(options.tls_key);
     let host = if options.https || tls.is_some() { "0.0.0.0" } else { "127.0.0.1" };

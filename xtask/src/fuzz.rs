@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::thread;
 
-use crate::run::{DEPENDENCY_PROFILE, all_errors, cargo_command, output, root, run, rust_files, target};
+use crate::run::{DEPENDENCY_PROFILE, all_errors, cargo_command, host, root, run, rust_files, target};
 
 /// What the compiler does for coverage, as cargo-fuzz has it.
 const COVERAGE: &str = "--cfg fuzzing -C passes=sancov-module -C codegen-units=1 \
@@ -98,14 +98,13 @@ pub(crate) fn clippy() -> Result<(), String> {
 
 /// Builds targets; where they are.
 pub(crate) fn build(only: Option<&str>) -> Result<PathBuf, String> {
-    let version = output(Command::new("rustc").arg("-vV")).ok_or("rustc does not say what it is")?;
-    let host = version.lines().find_map(|line| line.strip_prefix("host: ")).ok_or("rustc has no host")?;
+    let host = host()?;
     let folder = target().join("fuzz");
     // With a target named, what only runs while compiling is not instrumented.
     let mut command = cargo_command();
     command
         .current_dir(root())
-        .args(["build", "--locked", "--manifest-path", "fuzz/Cargo.toml", "--target", host, "--target-dir"])
+        .args(["build", "--locked", "--manifest-path", "fuzz/Cargo.toml", "--target", &host, "--target-dir"])
         .arg(&folder)
         .env("RUSTFLAGS", COVERAGE);
     match only {

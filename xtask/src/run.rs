@@ -43,11 +43,12 @@ pub fn target() -> PathBuf {
 }
 
 /// The Cargo that runs this, in the project's root.
-///
-/// It is not told which package runs it. Some build scripts look at that, and would compile again what Cargo has compiled
-/// when people called it.
 pub fn cargo_command() -> Command {
-    let mut command = command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    outside_package(command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into())))
+}
+
+/// Hides the variables about the package `xtask`. Some build scripts watch them, and would run again.
+pub(crate) fn outside_package(mut command: Command) -> Command {
     let of_package = |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
     for (name, _) in std::env::vars_os() {
         if name.to_str().is_some_and(of_package) {
@@ -57,13 +58,15 @@ pub fn cargo_command() -> Command {
     command
 }
 
-/// Like [`cargo_command`], but it optimises the code that the slow tests spend their time in.
-pub(crate) fn cargo_for_tests() -> Command {
-    let mut command = cargo_command();
-    if cfg!(unix) {
-        command.env("RUSTC_WORKSPACE_WRAPPER", root().join(".ci/rustc"));
-    }
-    command
+/// Makes Cargo optimise the code that the slow tests spend their time in.
+pub(crate) fn optimising(cargo: &mut Command) -> &mut Command {
+    cargo.envs(cfg!(unix).then(|| ("RUSTC_WORKSPACE_WRAPPER", root().join(".ci/rustc"))))
+}
+
+/// This machine's target triple.
+pub(crate) fn host() -> Result<String, String> {
+    let host = output(command("rustc").args(["--print", "host-tuple"])).ok_or("rustc did not run")?;
+    Ok(host.trim().to_owned())
 }
 
 /// Git, also for a clone that belongs to another user.
@@ -118,11 +121,13 @@ pub(crate) fn run_tests(command: &mut Command) -> Result<(), String> {
     let (shown, begun) = (shown(command), Instant::now());
     println!("$ {shown}");
     let (sender, chunks) = mpsc::channel();
-    let ended = command.stdout(Stdio::piped()).spawn().and_then(|mut child| {
-        if let Some(pipe) = child.stdout.take() {
-            thread::spawn(move || tee(pipe, &sender));
-        }
-        child.wait()
+    let ended = std::io::pipe().and_then(|(reader, writer)| {
+        // nextest reports on standard error.
+        let child = command.stdout(writer.try_clone()?).stderr(writer).spawn();
+        // The pipe stays open for as long as the command holds it.
+        command.stdout(Stdio::inherit()).stderr(Stdio::inherit());
+        thread::spawn(move || tee(reader, &sender));
+        child?.wait()
     });
     let deadline = Instant::now() + LAST_OUTPUT;
     let next = || chunks.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();

@@ -1,9 +1,9 @@
-//! The Rust applications that use `paxoskv-web`. Like a user's, they are outside the workspace.
+//! The Rust applications that use `paxoskv-web`.
 
-use std::process::Command;
-
-use crate::run::{all_errors, cargo_command, command, root, run, target};
-use crate::tools::setup::{self, WASM};
+use crate::files::empty_directory;
+use crate::package;
+use crate::run::{cargo_command, command, root, run, target};
+use crate::tools::setup::WASM;
 use crate::tools::{self, WASM_BINDGEN, WASM_PACK};
 
 /// The directory of the tutorial's example.
@@ -13,53 +13,31 @@ pub const CLIENT: &str = "tests/rust-tabs";
 /// The tutorial's arguments for `wasm-pack`.
 pub const BUILD: [&str; 3] = ["build", "--target", "web"];
 
-/// Runs a command in each application. They share a target directory.
-fn in_each(make: impl Fn() -> Command, arguments: &[&str]) -> Result<(), String> {
-    all_errors([EXAMPLE, CLIENT].map(|directory| {
-        let shared = target().join("rust-tabs");
-        run(make().args(arguments).current_dir(root().join(directory)).env("CARGO_TARGET_DIR", shared))
-    }))
-}
+/// Cargo's arguments for both applications.
+pub(crate) const PACKAGES: [&str; 2] = ["--package=rust-tabs", "--package=rust-tabs-client"];
 
-/// Builds each application into its `pkg`.
+/// Native commands leave them out, because their features would make Cargo compile the core again.
+pub(crate) const EXCLUDED: [&str; 2] = ["--exclude=rust-tabs", "--exclude=rust-tabs-client"];
+
+/// Builds each application into its `pkg`. They are unoptimised, and share the core with the wasm tests.
 pub(crate) fn build() -> Result<(), String> {
-    setup::target()?;
-    setup::tools(&[WASM_BINDGEN, WASM_PACK])?;
-    let (program, path) = (WASM_PACK.need()?, tools::path_with(&[WASM_BINDGEN])?);
-    // wasm-pack leaves the snippets of earlier builds, which could hide a missing one.
-    for directory in [EXAMPLE, CLIENT] {
-        std::fs::remove_dir_all(root().join(directory).join("pkg")).ok();
-    }
-    let wasm_pack = || {
-        let mut wasm_pack = command(&program);
-        wasm_pack.args(BUILD).env("PATH", &path);
-        wasm_pack
-    };
-    in_each(wasm_pack, &["--mode", "no-install", "--", "--locked"])
+    // With a test, dependencies get the same features as in the wasm tests.
+    let targets = ["--package=paxoskv-core", "--lib", "--test=nodes"];
+    run(cargo_command()
+        .args(["build", "--locked", "--profile=test", "--target", WASM])
+        .args(PACKAGES)
+        .args(targets))?;
+    [(EXAMPLE, "rust_tabs"), (CLIENT, "rust_tabs_client")].into_iter().try_for_each(|(directory, name)| {
+        let package = root().join(directory).join("pkg");
+        // The snippets of an earlier build could hide a missing one.
+        empty_directory(&package)?;
+        package::bind(&target().join(WASM).join(format!("debug/{name}.wasm")), &package, name)
+    })
 }
 
-/// Lints the applications, and the library's code and documentation.
-pub(crate) fn check() -> Result<(), String> {
-    let library = ["--locked", "--target", WASM, "-p", "paxoskv-web", "--features", "library"];
-    all_errors([
-        in_each(cargo_command, &["fmt", "--check"]),
-        in_each(
-            cargo_command,
-            // In the profile of the build, so that both use the same procedural macros.
-            &[
-                "clippy",
-                "--locked",
-                "--release",
-                "--lib",
-                "--tests",
-                "--target",
-                WASM,
-                "--",
-                "-D",
-                "warnings",
-            ],
-        ),
-        run(cargo_command().arg("clippy").args(library).args(["--", "-D", "warnings"])),
-        run(cargo_command().args(["doc", "--no-deps"]).args(library).env("RUSTDOCFLAGS", "-D warnings")),
-    ])
+/// Builds the example with the tutorial's command.
+pub(crate) fn build_as_in_tutorial() -> Result<(), String> {
+    let mut wasm_pack = command(WASM_PACK.need()?);
+    wasm_pack.current_dir(root().join(EXAMPLE)).env("PATH", tools::path_with(&[WASM_BINDGEN])?);
+    run(wasm_pack.args(BUILD).args(["--mode", "no-install", "--out-dir"]).arg(target().join("web/rust-tabs")))
 }

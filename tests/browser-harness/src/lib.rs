@@ -28,7 +28,6 @@ pub use driver::Process;
 use instance::Instance;
 pub use site::Site;
 pub use tab::{Call, Tab, Thrown};
-pub use xtask::rust_tabs;
 pub use xtask::tools::CHROMIUM;
 
 /// How long a browser may take for what it is asked.

@@ -2,6 +2,7 @@
 //!
 //! Building this also checks that an application can have its own allocator and logs, and can export the names that
 //! the npm package's bindings use.
+#![cfg(target_family = "wasm")]
 
 #[path = "../../e2e/npm/conformance/rust.rs"]
 mod adapter;

@@ -1,4 +1,5 @@
 //! The released example and names of `paxoskv-web`. `cargo xtask check` compiles them.
+#![cfg(target_family = "wasm")]
 #![allow(deprecated, dead_code, unused_imports, clippy::all)]
 
 #[rustfmt::skip]

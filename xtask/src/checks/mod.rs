@@ -13,7 +13,13 @@ use crate::tools::setup::{self, WASI, WASM};
 use crate::tools::{ACTIONLINT, CARGO_DENY};
 
 /// Unlike `--all-targets`, this includes the tests that plain `cargo test` leaves out. `--benches` adds the unit tests.
-const ALL_TARGETS: &[&str] = &["--workspace", "--lib", "--bins", "--examples", "--benches", "--test", "*"];
+const ALL_TARGETS: &[&str] = &["--lib", "--bins", "--examples", "--benches", "--test", "*"];
+
+/// The native packages.
+const WORKSPACE: &[&str] = &["--workspace", rust_tabs::EXCLUDED[0], rust_tabs::EXCLUDED[1]];
+
+/// The crate with the features that the README recommends.
+const AS_IN_README: &[&str] = &["-p", "paxoskv", "--no-default-features", "--features", "ws-aws-lc-rs,disk"];
 
 /// The crate as an application with its own swarm has it.
 const BEHAVIOUR: &[&str] = &["-p", "paxoskv", "--no-default-features", "--features", "libp2p-behaviour,disk"];
@@ -47,8 +53,8 @@ pub(crate) fn more_lints() -> Result<(), String> {
     ];
     let demo = ["-p", "paxoskv", "--no-default-features", "--features", "cli"];
     all_errors([
-        clippy(&[ALL_TARGETS, &[others]].concat()),
-        documentation(&[others]),
+        clippy(&[WORKSPACE, ALL_TARGETS, &[others]].concat()),
+        rustdoc(&[WORKSPACE, &["--bin=paxoskv-bench", "--examples", others]].concat()),
         clippy(&libp2p),
         clippy(&demo),
         clippy(BEHAVIOUR),
@@ -88,50 +94,49 @@ fn clippy(what: &[&str]) -> Result<(), String> {
 }
 
 pub(crate) fn clippy_native() -> Result<(), String> {
-    all_errors([clippy(ALL_TARGETS), clippy_demo(), fuzz::clippy()])
+    all_errors([
+        clippy(&[WORKSPACE, ALL_TARGETS].concat()),
+        clippy_demo(),
+        clippy(AS_IN_README),
+        fuzz::clippy(),
+    ])
 }
 
 /// The binary with the features of `cargo demo`. The other packages, features and targets give the dependencies the
-/// same features as in the `clippy` check, so they are not checked again. The long tier checks the binary on its own.
+/// same features as in the first command, so they are not checked again. The long tier checks the binary on its own.
 fn clippy_demo() -> Result<(), String> {
     let features = ["--no-default-features", "--features", "paxoskv/cli,paxoskv-web/ws,tokio/test-util"];
-    let targets = ["--workspace", "--exclude", "paxoskv-bench", "--bin", "paxoskv", "--example", "echo"];
-    clippy(&[&features[..], &targets].concat())
+    let targets = ["--exclude", "paxoskv-bench", "--bin", "paxoskv", "--example", "echo"];
+    clippy(&[WORKSPACE, &features, &targets].concat())
 }
 
-/// Lints the code for browsers, and checks that the core builds for WASI.
+/// Lints the code for browsers: that of the npm package, and that of Rust applications, which excludes it.
 pub(crate) fn clippy_wasm() -> Result<(), String> {
-    let everything: &[&str] =
-        &["-p", "paxoskv-core", "-p", "paxoskv-web", "-p", "paxoskv-qr", "--lib", "--tests"];
-    let nodes: &[&str] = &["-p", "paxoskv-core", "-p", "paxoskv-web", "--test", "nodes"];
-    // The other tests of WebSockets are native.
-    let sockets: &[&str] = &["-p", "paxoskv-transport-ws", "--lib", "--test", "browser"];
-    let webrtc: &[&str] = &[
-        "-p",
-        "paxoskv-transport-webrtc",
-        "-p",
-        "paxoskv-web",
-        "--features=webrtc,node",
-        "--lib",
-        "--tests",
-    ];
-    let lints =
-        [everything, nodes, sockets, webrtc].map(|what| clippy(&[&["--target", WASM], what].concat()));
-    all_errors(lints.into_iter().chain([rust_tabs::check(), wasi()]))
+    let bindings = ["-p", "paxoskv-core", "-p", "paxoskv-web", "-p", "paxoskv-qr", "--lib"];
+    let transports = ["-p", "paxoskv-transport-webrtc", "-p", "paxoskv-transport-ws"];
+    let lint = |what: &[&[&str]]| clippy(&[&["--target", WASM], &what.concat()[..]].concat());
+    all_errors([
+        lint(&[&bindings, &transports, &["--tests", "--test=nodes"]]),
+        // With a test, the dependencies keep their features, and are not checked again.
+        lint(&[&bindings, &transports, &["--test=api", "--features=paxoskv-web/webrtc,paxoskv-web/node"]]),
+        lint(&[&rust_tabs::PACKAGES, &["-p", "paxoskv-web", "--lib", "--test=frozen"]]),
+    ])
 }
 
 /// Builds the core for WASI. The profile `test` leaves it unoptimised.
-fn wasi() -> Result<(), String> {
+pub(crate) fn wasi() -> Result<(), String> {
     setup::add_target(WASI)?;
     cargo(&["build", "--locked", "--profile", "test", "-p", "paxoskv-core", "--target", WASI])
 }
 
-pub(crate) fn documentation(features: &[&str]) -> Result<(), String> {
+/// Documents the native crates, and the API for Rust tabs, which exists only on wasm32.
+pub(crate) fn documentation() -> Result<(), String> {
+    let for_tabs = [&rust_tabs::PACKAGES[..], &["-p", "paxoskv-web", "--target", WASM]].concat();
     // With the examples, dependencies have the same features as for clippy, and are not checked again.
-    let targets = ["--lib", "--examples", "--bin", "paxoskv-bench"];
-    run(cargo_command()
-        .args(["doc", "--locked", "--workspace", "--no-deps", "--keep-going"])
-        .args(targets)
-        .args(features)
-        .env("RUSTDOCFLAGS", "-D warnings"))
+    all_errors([WORKSPACE, &for_tabs].map(|packages| rustdoc(&[packages, &["--lib", "--examples"]].concat())))
+}
+
+fn rustdoc(what: &[&str]) -> Result<(), String> {
+    let doc = ["doc", "--locked", "--no-deps", "--keep-going"];
+    run(cargo_command().args(doc).args(what).env("RUSTDOCFLAGS", "-D warnings"))
 }

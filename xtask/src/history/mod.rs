@@ -10,7 +10,6 @@ use std::time::SystemTime;
 use crate::files::failed;
 use crate::package;
 use crate::run::{DEPENDENCY_PROFILE, cargo_command, command, git, root, run, target};
-use crate::tools::WASM_BINDGEN;
 use crate::tools::setup;
 
 /// The previous release, whose own tests must pass.
@@ -106,7 +105,6 @@ pub(crate) fn build_old_releases() -> Result<(), String> {
 /// Builds one entry from a copy of the project. That for tabs has the empty name.
 fn package_from(source: &Path, package: &Path, entry: &str) -> Result<(), String> {
     setup::target()?;
-    setup::tools(&[WASM_BINDGEN])?;
     let made = package.with_file_name("made");
     remove_cargo_configuration(source);
     force_rebuild(&source.join("web/src/lib.rs"))?;

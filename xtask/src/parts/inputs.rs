@@ -11,7 +11,8 @@ use crate::run::{git, output, root, target};
 use crate::tools::needs::Need;
 
 /// The files that decide how any part is built and run.
-const COMMON: [&str; 6] = [".cargo", ".ci", "*Cargo.lock", "*Cargo.toml", "rust-toolchain.toml", "xtask"];
+const COMMON: [&str; 7] =
+    [".cargo", ".ci", ".config", "*Cargo.lock", "*Cargo.toml", "rust-toolchain.toml", "xtask"];
 
 /// A digest of a part's files and of the variables that configure tests. There is none outside a Git clone.
 pub(super) fn digest(part: &Part) -> Option<String> {

@@ -2,21 +2,21 @@
 
 use std::path::PathBuf;
 
-use super::binaries::{self, Tier};
-use super::e2e::{self, Cluster, Network, Npm};
+use super::nextest::{self, Tier};
 use super::part::{Part, Queue};
 use super::released::Suite;
-use super::{known_failures, native, wasm};
+use super::subsets::{self, Subset};
+use super::{native, node, wasm};
 use crate::history::{self, BEFORE_QUEUE, BEFORE_SWAPS, OLDER, PREVIOUS, PREVIOUS_PROTOCOL, future};
-use crate::package::tarball;
+use crate::package::{sizes, tarball};
 use crate::published::{self, unpacked};
 use crate::releases::{dist, semver};
 use crate::run::{all_errors, root};
 use crate::tools::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
-    ACTIONLINT, BROWSERS, CARGO_DENY, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE,
-    NPM, OPENSSL, POSTGRES, PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS,
-    SYSTEMD_ANALYZE, VALGRIND, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
+    ACTIONLINT, BROWSERS, CARGO_DENY, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NEXTEST, NFT,
+    NGINX, NODE, NPM, OPENSSL, POSTGRES, PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS,
+    SYSTEMD_ANALYZE, VALGRIND, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT, npm,
 };
 use crate::{checks, consumer, fuzz, integrations, package, rust_tabs, structure};
 
@@ -30,11 +30,13 @@ const SCRIPTS: Need = Tools(&[NODE, NPM, CURL, NGINX, OPENSSL, PYTHON]);
 const SIM: &[&str] = &["core/src", "sorted", "tests/sim", "tests/support"];
 /// The sources of the crates and the binary, which embeds the page and the HTTP client.
 const PRODUCT: &[&str] = &["core/src", "links", "node", "sorted", "transport-*", "web/js", "web/www"];
+const CONSUMER: &[&str] = &["README.md", "docs/start/rust.md", "tests/compat/consumer"];
 const MANUAL: &[&str] = &["README.md", "docs"];
 
 /// The deterministic parts come first. Then come those that mostly wait, which leaves time for the builds.
 pub(super) fn all() -> Vec<Part> {
-    let groups = [deterministic(), builds(), lints(), wasm32(), processes(), javascript(), long()];
+    let groups =
+        [deterministic(), builds(), lints(), wasm32(), processes(), javascript(), long(), long_builds()];
     groups.into_iter().flatten().collect()
 }
 
@@ -52,21 +54,21 @@ fn deterministic() -> Vec<Part> {
             "tests/e2e/smoke",
             "tests/harness",
         ]),
-        Part::new("build/native", binaries::build),
+        Part::new("build/native", nextest::build).needs(&[Tools(&[NEXTEST])]),
         Part::new("check/references", || all_errors([checks::docs::check(), checks::rustdoc::check()]))
             .needs(&[Commit("HEAD")]),
         Part::new("check/javascript", checks::javascript::check).needs(&[Tools(&[NODE, NPM])]),
         Part::new("check/dependencies", checks::dependencies).needs(&[Tools(&[CARGO_DENY])]),
         Part::new("check/workflows", checks::workflows).needs(&[Commit("HEAD"), Tools(&[ACTIONLINT])]),
         native("native/others", native::others),
-        native("native/sim", native::sim).reads(SIM),
+        native("native/sim", || Subset::Sim.run(Tier::Default)).reads(SIM),
         native("native/instructions", native::instructions).needs(&[Tools(&[VALGRIND])]).reads(SIM),
     ]
 }
 
 fn builds() -> Vec<Part> {
     let build = |name, run| Part::new(name, run).queue(Queue::Builds);
-    let package = |name, run| Part::new(name, run).needs(BINDGEN).queue(Queue::Packages);
+    let package = |name, run| Part::new(name, run).needs(&[Wasm]).queue(Queue::Packages);
     vec![
         package("build/package", package::assemble).needs(&[Tools(&[NODE, NPM])]),
         package("build/examples", package::build_examples).after(&["build/package"]),
@@ -75,13 +77,12 @@ fn builds() -> Vec<Part> {
         })
         .needs(&[Commit(PREVIOUS_PROTOCOL)])
         .after(&["build/package"]),
-        package("build/rust-tabs", rust_tabs::build).needs(&[Tools(&[WASM_PACK])]),
         build("build/previous", || history::build_program(PREVIOUS_PROTOCOL))
             .after(&["build/native"])
             .needs(&[Commit(PREVIOUS_PROTOCOL)]),
         build("build/wasm-tests", wasm::build).needs(BINDGEN),
+        build("build/rust-tabs", rust_tabs::build).needs(&[Wasm]),
         build("build/crates", published::unpack),
-        build("build/consumer", consumer::build).after(&["build/crates"]),
         package("build/old-releases", history::build_old_releases)
             .needs(&[Commit(BEFORE_SWAPS), Commit(BEFORE_QUEUE)])
             .after(&["build/previous"]),
@@ -94,9 +95,10 @@ fn lints() -> Vec<Part> {
     let rust = |name, run| lint(name, run).reads(&["*.rs", "clippy.toml", "rustfmt.toml"]).reads(PRODUCT);
     vec![
         lint("check/python", integrations::check).needs(&[Tools(&[PYTHON])]).reads(&["integrations"]),
+        lint("check/consumer", consumer::resolve).after(&["build/crates"]).reads(CONSUMER).reads(PRODUCT),
         rust("check/clippy", checks::clippy_native),
         rust("check/clippy-wasm", checks::clippy_wasm).needs(&[Wasm]),
-        rust("check/documentation", || checks::documentation(&[])),
+        rust("check/documentation", checks::documentation).needs(&[Wasm]),
     ]
 }
 
@@ -128,24 +130,27 @@ fn processes() -> Vec<Part> {
     let cluster = |name, run| e2e(name, run).reads(&["tests/e2e/cluster"]);
     let network = |name, run| e2e(name, run).needs(NAMESPACES).reads(&["tests/e2e/network"]);
     vec![
-        cluster("cluster/processes", || Cluster::Processes.run()),
-        cluster("cluster/integrations", || Cluster::Integrations.run())
+        cluster("cluster/processes", || Subset::Processes.run(Tier::Default)),
+        cluster("cluster/integrations", || Subset::Integrations.run(Tier::Default))
             .needs(&[SCRIPTS, Tools(&[PROMETHEUS, SCHEMATHESIS])])
             .reads(MANUAL)
             .reads(&["tests/e2e", "web"]),
         cluster("previous/http-client", || Suite::of(PREVIOUS)?.http_client())
             .needs(&[SCRIPTS, Commit(PREVIOUS)]),
-        network("network/partitions", || Network::Partitions.run())
+        network("network/partitions", || Subset::Partitions.run(Tier::Default))
             .needs(&[Tools(&[CURL, KUBERNETES_VALIDATE, SYSTEMD_ANALYZE])])
             .reads(MANUAL)
             .reads(&["tests/e2e/requirements.txt"]),
-        network("network/paths", || Network::Paths.run()).needs(&[Tools(&[CURL, NODE, NPM])]),
-        cluster("cluster/upgrade", || Cluster::Upgrade.run()).after(&["build/previous"]),
-        network("network/nemesis", || Network::Nemesis.run())
+        network("network/paths", || {
+            npm::install("tests/e2e/network/js-libp2p").and_then(|()| Subset::Paths.run(Tier::Default))
+        })
+        .needs(&[Tools(&[CURL, NODE, NPM])]),
+        cluster("cluster/upgrade", || Subset::Upgrade.run(Tier::Default)).after(&["build/previous"]),
+        network("network/nemesis", || Subset::Nemesis.run(Tier::Default))
             .needs(&[SCRIPTS])
             .after(&["build/previous", "build/package"])
             .reads(&["web"]),
-        network("network/jobs", || Network::Jobs.run())
+        network("network/jobs", || Subset::Jobs.run(Tier::Default))
             .needs(&[SCRIPTS])
             .after(&["build/package"])
             .reads(&["web"])
@@ -166,31 +171,25 @@ fn browsers(name: &'static str, run: Run) -> Part {
 fn javascript() -> Vec<Part> {
     let node = |name, run| web(name, run).after(&["build/examples"]).queue(Queue::Waiting);
     vec![
-        web("npm/sizes", package::check_sizes).after(&["build/package"]),
+        web("npm/sizes", sizes::check).after(&["build/package"]),
         node("npm/types", || all_errors([package::check_types(root()), tarball::check()])),
         node("previous/types", || Suite::of(PREVIOUS)?.types()).needs(&[Commit(PREVIOUS)]),
-        node("npm/node", || known_failures::run(&mut e2e::node_tests(root())?, known_failures::in_tap, &[]))
-            .reads(MANUAL),
+        node("npm/node", node::test).reads(MANUAL),
         node("previous/node", || Suite::of(PREVIOUS)?.node()).needs(&[Commit(PREVIOUS)]),
-        npm("npm/workerd", || Npm::Workerd.run(Tier::Default)),
+        npm("npm/workerd", || Subset::Workerd.run(Tier::Default)),
         npm("previous/workerd", || Suite::of(PREVIOUS)?.workerd()).needs(&[Commit(PREVIOUS)]),
-        browsers("npm/tabs", || Npm::Tabs.run(Tier::Default)),
-        browsers("npm/devices", || Npm::Devices.run(Tier::Default)).needs(NAMESPACES),
-        browsers("npm/readme", || Npm::Readme.run(Tier::Default)).needs(NAMESPACES),
-        browsers("npm/mixed", || Npm::Mixed.run(Tier::Default))
+        browsers("npm/tabs", || Subset::Tabs.run(Tier::Default)),
+        browsers("npm/devices", || Subset::Devices.run(Tier::Default)).needs(NAMESPACES),
+        browsers("npm/readme", || Subset::Readme.run(Tier::Default)).needs(NAMESPACES),
+        browsers("npm/mixed", || Subset::Mixed.run(Tier::Default))
             .after(&["build/other-packages", "build/rust-tabs"]),
-        Part::new("native/consumer", consumer::test).after(&["build/consumer"]).reads(PRODUCT).reads(&[
-            "README.md",
-            "docs/start/rust.md",
-            "tests/compat/consumer",
-        ]),
     ]
 }
 
 /// The crates as their users get them: from their packages, and from a Git URL.
 fn packages() -> Result<(), String> {
     let try_out = |binary: PathBuf| dist::smoke::test(&binary, &binary.with_file_name("data"));
-    all_errors([unpacked::check(), consumer::install().and_then(try_out), Npm::Readme.run(Tier::Long)])
+    all_errors([unpacked::check(), consumer::install().and_then(try_out), Subset::Readme.run(Tier::Long)])
 }
 
 fn long() -> Vec<Part> {
@@ -202,34 +201,52 @@ fn long() -> Vec<Part> {
             .reads(MANUAL)
             .queue(Queue::Waiting)
     };
+    let background = |name, run| Part::new(name, run).after(&["build/native"]).queue(Queue::Packages);
     let released = |name, run| browsers(name, run).needs(NAMESPACES).after(&["build/rust-tabs"]);
     let releases = ["build/other-packages", "build/old-releases"];
     vec![
-        // These have no timeouts, so they can use the time in which the others wait.
-        Part::new("long/native", native::long).after(&["build/native"]).queue(Queue::Packages),
+        // These use virtual time, so they can use the time in which the others wait.
+        background("long/mutations", || Subset::Mutations.run(Tier::Long)).reads(SIM),
+        background("long/native", || {
+            all_errors([Subset::Sim, Subset::Others].map(|tests| tests.run(Tier::Long)))
+        }),
         Part::new("long/lints", checks::more_lints).needs(&[Wasm, Tools(&[PROTOC])]).queue(Queue::Builds),
         Part::new("long/semver", semver::check)
             .needs(&[Wasm, Tools(&[SEMVER_CHECKS]), Commit(PREVIOUS)])
             .queue(Queue::Builds),
-        python("long/tooz", || integrations::tooz(&binaries::program())),
-        python("long/patroni", || integrations::patroni(&binaries::program())).needs(&[Tools(&[POSTGRES])]),
+        python("long/tooz", || integrations::tooz(&nextest::program())),
+        python("long/patroni", || integrations::patroni(&nextest::program())).needs(&[Tools(&[POSTGRES])]),
         python("long/patroni-etcd", integrations::patroni_on_etcd).needs(&[Tools(&[POSTGRES])]),
-        npm("long/workerd", || Npm::Workerd.run(Tier::Long)),
-        browsers("long/tabs", || Npm::Tabs.run(Tier::Long)),
-        browsers("long/devices", || Npm::Devices.run(Tier::Long))
+        npm("long/workerd", || Subset::Workerd.run(Tier::Long)),
+        browsers("long/tabs", || Subset::Tabs.run(Tier::Long)),
+        browsers("long/devices", || Subset::Devices.run(Tier::Long))
             .needs(NAMESPACES)
             .needs(&[Tools(&[COTURN])]),
-        browsers("long/mixed", || Npm::Mixed.run(Tier::Long))
+        browsers("long/mixed", || Subset::Mixed.run(Tier::Long))
             .needs(&[Commit("HEAD")])
             .after(&releases)
             .after(&["build/rust-tabs", "build/chat"]),
-        npm("long/webkit", || Npm::WebKit.run(Tier::Long)).needs(&[Tools(WEBKIT)]).after(&releases),
+        npm("long/webkit", || Subset::WebKit.run(Tier::Long)).needs(&[Tools(WEBKIT)]).after(&releases),
         released("long/previous-conformance", || Suite::of(PREVIOUS)?.conformance())
             .needs(&[Commit(PREVIOUS)]),
         released("long/older-release", || Suite::of(OLDER)?.all())
             .needs(&[Commit(OLDER)])
             .reads(&["tests/e2e/cluster"]),
-        e2e("long/processes", e2e::long_processes).after(&["build/old-releases"]).reads(&["tests/e2e"]),
+        e2e("long/processes", subsets::long_processes).after(&["build/old-releases"]).reads(&["tests/e2e"]),
+    ]
+}
+
+/// The parts of the long tier that mostly compile.
+fn long_builds() -> Vec<Part> {
+    vec![
+        Part::new("long/consumer", consumer::test).after(&["build/crates"]).reads(CONSUMER).reads(PRODUCT),
+        Part::new("long/wasi", checks::wasi).reads(&["core/src", "sorted"]),
+        Part::new("long/benchmarks", native::benchmarks).reads(PRODUCT).reads(&["bench", "docs"]),
+        Part::new("long/rust-tabs", rust_tabs::build_as_in_tutorial)
+            .needs(BINDGEN)
+            .needs(&[Tools(&[WASM_PACK])])
+            .reads(PRODUCT)
+            .reads(&["web"]),
         Part::new("long/tls-fallback", native::tls_without_features).reads(PRODUCT),
         Part::new("long/fuzz", fuzz::test).needs(&[Tools(&[CXX])]).reads(PRODUCT).reads(&["fuzz"]),
         Part::new("long/packages", packages)

@@ -6,18 +6,21 @@
 //! | [`process`] | running a part, and measuring its CPU time |
 //! | `inputs` | whether a part's files have changed since it passed |
 //! | [`summary`] | the table of results |
-//! | `binaries` | building the native test binaries, and selecting their tests |
-//! | `native`, `e2e`, `wasm`, `released`, `known_failures` | what the parts do |
+//! | `nextest`, `subsets` | building the native tests, and dividing them among the parts |
+//! | `native`, `node`, `wasm` | what the other parts do |
+//! | `released`, `repeats`, `known_failures` | the tests of earlier releases |
 
-mod binaries;
-mod e2e;
 mod inputs;
 mod known_failures;
 mod list;
 mod native;
+mod nextest;
+mod node;
 mod part;
 pub mod process;
 mod released;
+mod repeats;
+mod subsets;
 pub mod summary;
 mod wasm;
 

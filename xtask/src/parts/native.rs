@@ -1,12 +1,8 @@
 //! The native tests outside `tests/e2e`.
 
-use super::binaries::{self, Binary, Kind, Tier};
-use crate::run::{cargo_command, cargo_for_tests, run_all, run_tests};
-
-const SIM: &str = "tests/sim";
-
-/// The test binary that runs under valgrind.
-const INSTRUCTIONS: &str = "instructions";
+use super::nextest::{self, Tier};
+use super::subsets::Subset;
+use crate::run::{all_errors, cargo_command, command, optimising, run_all, run_tests};
 
 /// Examples that serve until they are killed. All others are run, and must succeed.
 const SERVERS: &[&str] = &["echo", "job", "scheduler", "service"];
@@ -18,44 +14,49 @@ const SERVERS: &[&str] = &["echo", "job", "scheduler", "service"];
 /// A test has failed.
 pub fn quick(filter: Option<&str>) -> Result<(), String> {
     run_tests(
-        cargo_for_tests()
+        optimising(&mut cargo_command())
             .args(["test", "--locked", "-p", "paxoskv-core", "-p", "paxoskv-smoke"])
-            .args(["--lib", "--test", "replicas", "--test", "schedules", "--", "--quiet"])
+            .args([
+                "--lib",
+                "--test",
+                "replicas",
+                "--test",
+                "smoke",
+                "--",
+                "--quiet",
+                "--skip",
+                "three_nodes::",
+            ])
             .args(filter),
     )
 }
 
 /// Plain `cargo test`, which includes the documentation tests.
 pub(super) fn cargo_test() -> Result<(), String> {
-    run_tests(cargo_for_tests().args(["test", "--locked", "--no-fail-fast"]))
+    run_tests(optimising(&mut cargo_command()).args(["test", "--locked", "--no-fail-fast"]))
 }
 
 /// The examples, and the tests that no other part runs.
 pub(super) fn others() -> Result<(), String> {
-    let plain = binaries::of_plain_cargo_test()?;
-    run_each(Tier::Default, |binary| match binary.kind {
-        Kind::Test => !binary.is_of(SIM) && !plain.contains(binary),
-        Kind::Example => !SERVERS.contains(&binary.name.as_str()),
-        Kind::Program => false,
-    })
+    let filter = format!("({}) - ({})", Subset::Others.filter(), nextest::of_plain_cargo_test()?);
+    let mut examples = nextest::examples()?;
+    examples.retain(|name| !SERVERS.contains(&name.as_str()));
+    all_errors([
+        run_tests(&mut nextest::each_alone(&filter, Tier::Default)?),
+        run_all(examples.iter().map(|name| command(nextest::example(name))).collect(), 1),
+    ])
 }
 
-pub(super) fn sim() -> Result<(), String> {
-    run_each(Tier::Default, |binary| binary.kind == Kind::Test && binary.is_of(SIM))
-}
-
-pub(super) fn long() -> Result<(), String> {
-    run_each(Tier::Long, |binary| binary.kind == Kind::Test)
-}
-
-fn run_each(tier: Tier, is_wanted: impl Fn(&Binary) -> bool) -> Result<(), String> {
-    let mut all = binaries::all()?;
-    all.retain(|binary| is_wanted(binary) && !binary.is_of("tests/e2e") && binary.name != INSTRUCTIONS);
-    run_all(all.iter().map(|binary| binary.command(tier)).collect::<Result<_, _>>()?, 1)
-}
-
+/// Prints the counts beside their budgets.
 pub(super) fn instructions() -> Result<(), String> {
-    run_tests(&mut binaries::find(SIM, INSTRUCTIONS)?.command(Tier::Default)?)
+    run_tests(
+        nextest::each_alone(&Subset::Instructions.filter(), Tier::Default)?.arg("--success-output=final"),
+    )
+}
+
+/// Builds the benchmarks, and runs their tests.
+pub(super) fn benchmarks() -> Result<(), String> {
+    run_tests(cargo_command().args(["test", "--locked", "-p", "paxoskv-bench"]))
 }
 
 /// In the workspace, other packages always select a TLS provider.

@@ -1,15 +1,16 @@
 //! Runs a release's own JavaScript tests, type tests and conformance suite against today's build.
 //!
-//! They come unedited from the project's history. Today's Rust tests start the nodes and browsers that they need.
+//! They come unedited from the project's history. Today's Rust tests start the nodes and browsers that they need. A
+//! test that equals today's is skipped, until today's copy or one of its imports is edited.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tempfile::TempDir;
 
-use super::binaries::Tier;
 use super::known_failures::{self, in_libtest, in_tap};
-use super::{e2e, wasm};
+use super::nextest::{self, Tier};
+use super::{node, repeats, wasm};
 use crate::files::{empty_directory, failed, read};
 use crate::history::{self, SCRIPTS_VARIABLE};
 use crate::package;
@@ -62,30 +63,53 @@ impl Suite {
         all_errors(suites.map(|suite| suite(self)))
     }
 
+    /// Whether a file or directory of the release differs from today's, or one of its inputs does.
+    fn differs(&self, path: impl AsRef<Path>) -> bool {
+        let path = self.tree.join(path);
+        let differs = !repeats::is_unchanged(&path, &self.tree, root());
+        if !differs {
+            println!("the same as today's: {}", path.strip_prefix(&self.tree).unwrap_or(&path).display());
+        }
+        differs
+    }
+
     pub(super) fn types(&self) -> Result<(), String> {
-        package::check_types(&self.tree)
+        if self.differs("web/examples/typescript") { package::check_types(&self.tree) } else { Ok(()) }
     }
 
     pub(super) fn node(&self) -> Result<(), String> {
-        known_failures::run(
-            &mut e2e::node_tests(&self.tree)?,
-            in_tap,
-            &known_failures::of(self.commit, "node")?,
-        )
+        let mut files = node::files(&self.tree)?;
+        files.retain(|file| self.differs(file));
+        if files.is_empty() {
+            return Ok(());
+        }
+        known_failures::run(&mut node::tests(&files)?, in_tap, &known_failures::of(self.commit, "node")?)
     }
 
     pub(super) fn http_client(&self) -> Result<(), String> {
-        let mut tests = self.module("cluster", "integrations::http_client")?;
-        known_failures::run(&mut tests, in_libtest, &known_failures::of(self.commit, "http-client")?)
+        let tests = self.tests_of("cluster", "integrations::http_client")?;
+        if !self.differs("tests/e2e/cluster/integrations/http_client") {
+            return Ok(());
+        }
+        let known = known_failures::of(self.commit, "http-client")?;
+        known_failures::run(&mut self.command(&tests)?, in_libtest, &known)
     }
 
     pub(super) fn workerd(&self) -> Result<(), String> {
-        // The tutorial follows today's manual.
-        run_tests(self.module("npm", "package::workerd")?.args(["--skip", "package::workerd::tutorial"]))
+        let mut tests = self.tests_of("npm", "package::workerd")?;
+        // Each test is named after its script, except the tutorial, which follows today's manual.
+        tests.retain(|test| match test.rsplit("::").next() {
+            None | Some("tutorial") => false,
+            Some(name) => self.differs(format!("web/tests/workerd/{name}.test.mjs")),
+        });
+        if tests.is_empty() { Ok(()) } else { run_tests(&mut self.command(&tests)?) }
     }
 
     /// The scripts in `web/tests/scripts`.
     pub(super) fn bindings(&self) -> Result<(), String> {
+        if !self.differs("web/tests/scripts") {
+            return Ok(());
+        }
         ["api", "api_worker"].into_iter().try_for_each(|test| {
             let file = format!("web/tests/{test}.rs");
             let (released, mut added) = (tests_in(&self.tree.join(&file))?, tests_in(&root().join(&file))?);
@@ -96,12 +120,23 @@ impl Suite {
     }
 
     pub(super) fn conformance(&self) -> Result<(), String> {
-        let mut tests = e2e::binary("npm")?.command(Tier::Default)?;
-        run_tests(tests.args(["conformance::", "--include-ignored"]).env(SCRIPTS_VARIABLE, &self.tree))
+        all_errors([Tier::Default, Tier::Long].map(|tier| {
+            let mut tests = nextest::together("binary(npm) & test(conformance::)", tier)?;
+            run_tests(tests.env(SCRIPTS_VARIABLE, &self.tree))
+        }))
     }
 
-    /// The command for the tests that the release had in a module. It has no scripts for later ones.
-    fn module(&self, binary: &str, module: &str) -> Result<Command, String> {
+    /// The command that runs today's Rust tests with the release's scripts.
+    fn command(&self, tests: &[String]) -> Result<Command, String> {
+        let names: Vec<String> = tests.iter().map(|test| format!("test(={test})")).collect();
+        let filter = format!("package(paxoskv-e2e) & ({})", names.join(" | "));
+        let mut tests = nextest::together(&filter, Tier::Default)?;
+        tests.env(SCRIPTS_VARIABLE, &self.tree);
+        Ok(tests)
+    }
+
+    /// The tests that the release had in a module. It has no scripts for later ones.
+    fn tests_of(&self, binary: &str, module: &str) -> Result<Vec<String>, String> {
         let file = format!("tests/e2e/{binary}/{}.rs", module.replace("::", "/"));
         let (released, current) = (tests_in(&self.tree.join(&file))?, tests_in(&root().join(&file))?);
         if let Some(lost) = released.iter().find(|name| !current.contains(name)) {
@@ -110,10 +145,7 @@ impl Suite {
                 self.commit
             ));
         }
-        let is_released = |test: &str| released.iter().any(|name| test == format!("{module}::{name}"));
-        let mut tests = e2e::binary(binary)?.select(Tier::Default, is_released)?;
-        tests.env(SCRIPTS_VARIABLE, &self.tree);
-        Ok(tests)
+        Ok(released.iter().map(|name| format!("{module}::{name}")).collect())
     }
 }
 

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use super::binaries;
+use super::nextest;
 use crate::files::read;
 use crate::run::{all_errors, cargo_command, command, root, run, run_all, shown};
 use crate::tools::setup::WASM;
@@ -72,7 +72,7 @@ pub(super) fn transports() -> Result<(), String> {
 
 /// The WebRTC transport, with the relay that its tests expect.
 fn webrtc() -> Result<(), String> {
-    let mut relay = command(binaries::program());
+    let mut relay = command(nextest::program());
     relay.args(["relay", "--listen", "127.0.0.1:24713", "--max-peers", "4"]);
     with_server(relay, 1, || {
         wasm_pack_test("transport-webrtc", &["--test", "browser", "--", "--include-ignored"])
@@ -110,8 +110,9 @@ fn in_browsers(tests: &[&str], arguments: &[&str]) -> Result<(), String> {
 
 /// The browser's WebSockets, with native listeners at the other end.
 fn sockets() -> Result<(), String> {
-    let echo = binaries::find("transport-ws", "echo")?;
-    with_server(command(echo.path), 2, || in_browsers(&[SOCKETS], &["--", "--include-ignored"]))
+    with_server(command(nextest::example("echo")), 2, || {
+        in_browsers(&[SOCKETS], &["--", "--include-ignored"])
+    })
 }
 
 /// Runs `test` while a server runs. The server prints `ready` lines once it listens.

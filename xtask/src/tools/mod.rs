@@ -59,7 +59,7 @@ pub const XVFB: Tool = Tool { program: "Xvfb", source: Source::Debian("xvfb") };
 pub const NODE: Tool = Tool { program: "node", source: Source::Debian("nodejs") };
 /// Installs packages of JavaScript.
 pub const NPM: Tool = Tool { program: "npm", source: Source::Debian("npm") };
-/// Makes JavaScript bindings.
+/// Makes JavaScript bindings for wasm-pack.
 pub const WASM_BINDGEN: Tool =
     Tool { program: "wasm-bindgen", source: Source::Crate("wasm-bindgen-cli", LOCKED_BINDGEN) };
 /// Runs tests in wasm; a part of the same crate.
@@ -68,6 +68,9 @@ pub const WASM_TEST_RUNNER: Tool =
 /// Runs the tests of the bindings in browsers.
 pub const WASM_PACK: Tool =
     Tool { program: "wasm-pack", source: Source::Crate("wasm-pack", Version::Exactly("0.14.0")) };
+/// Runs each native test in a process of its own.
+pub const NEXTEST: Tool =
+    Tool { program: "cargo-nextest", source: Source::Crate("cargo-nextest", Version::Exactly("0.9.132")) };
 /// Checks the licences and sources of dependencies.
 pub const CARGO_DENY: Tool =
     Tool { program: "cargo-deny", source: Source::Crate("cargo-deny", Version::Exactly("0.19.0")) };
@@ -151,6 +154,7 @@ pub const ALL: &[Tool] = &[
     WASM_BINDGEN,
     WASM_TEST_RUNNER,
     WASM_PACK,
+    NEXTEST,
     CARGO_DENY,
     CXX,
     GECKODRIVER,

@@ -27,8 +27,8 @@ fn only(blocks: impl Iterator<Item = &'static str>) -> &'static str {
     blocks[0]
 }
 
-/// A project that has installed the tarball, and its dependency in the version that the tools pin.
-fn npm_project() -> TempDir {
+/// A project that has installed a package's tarball, and its dependency in the version that the tools pin.
+fn npm_project(package: &Path) -> TempDir {
     let project = TempDir::new().unwrap();
     fs::write(project.path().join("package.json"), "{}").unwrap();
     let npm = |verb| {
@@ -36,7 +36,7 @@ fn npm_project() -> TempDir {
         npm.args([verb, "--offline", "--ignore-scripts", "--loglevel=error"]).current_dir(&project);
         npm
     };
-    let packed = npm("pack").args(["web/pkg", "web/node_modules/ws"].map(|path| root().join(path))).output();
+    let packed = npm("pack").arg(package).arg(root().join("web/node_modules/ws")).output();
     let packed = packed.unwrap();
     assert!(packed.status.success(), "{packed:?}");
     let tarballs = String::from_utf8(packed.stdout).unwrap();
@@ -71,10 +71,23 @@ fn has_no_other_examples() {
 
 #[test]
 fn node_instances_take_turns() {
-    let project = npm_project();
-    let file = project.path().join("app.mjs");
-    fs::write(&file, script(true)).unwrap();
-    three_instances_take_turns(Path::new("node"), &[file.to_str().unwrap()]);
+    for package in [root().join("web/pkg"), xtask::package::node_only()] {
+        let project = npm_project(&package);
+        let file = project.path().join("app.mjs");
+        fs::write(&file, script(true)).unwrap();
+        three_instances_take_turns(Path::new("node"), &[file.to_str().unwrap()]);
+    }
+}
+
+#[test]
+fn entries_that_were_not_built_name_the_command() {
+    let project = npm_project(&xtask::package::node_only());
+    for entry in ["paxoskv", "paxoskv/ws", "paxoskv/libp2p", "paxoskv/webrtc"] {
+        let import = format!("import({entry:?}).catch((error) => console.log(error.message))");
+        let output = Command::new("node").args(["--eval", &import]).current_dir(&project).output().unwrap();
+        let printed = String::from_utf8_lossy(&output.stdout);
+        assert!(printed.contains("run `cargo xtask web`"), "{entry}: {output:?}");
+    }
 }
 
 #[test]
@@ -99,7 +112,7 @@ fn rust_instances_take_turns() {
 
 #[test]
 fn tabs_elect_a_leader() {
-    let project = npm_project();
+    let project = npm_project(&root().join("web/pkg"));
     let page = format!(
         r#"<!doctype html>
         <script type="importmap">{{ "imports": {{ "paxoskv/lite": "/node_modules/paxoskv/lite.js" }} }}</script>

@@ -1,10 +1,10 @@
 //! Tabs of Rust applications: the example, and `tests/rust-tabs`. `cargo xtask test build/rust-tabs` builds both.
 
-use paxoskv_browsers::rust_tabs::{BUILD, EXAMPLE};
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_harness::processes::until;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
+use xtask::rust_tabs::{BUILD, EXAMPLE};
 
 use crate::manual::recipes::evict;
 use crate::releases::frozen::root;

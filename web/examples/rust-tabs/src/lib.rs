@@ -1,3 +1,5 @@
+#![cfg(target_family = "wasm")]
+
 use std::time::Duration;
 
 use futures::{TryStreamExt, future::try_join3};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::{VERSION, smoke};
 use crate::files::{copy, empty_directory, failed, write};
-use crate::run::{cargo, command, output, root, run, target};
+use crate::run::{cargo, command, host, output, root, run, target};
 use crate::tools::setup;
 use crate::tools::{MUSL_GCC, READELF};
 
@@ -55,8 +55,7 @@ pub(super) fn build(directory: &Path) -> Result<(), String> {
 /// Linux uses musl, because a static glibc still loads the system's libraries to resolve names.
 fn install_target() -> Result<String, String> {
     if !cfg!(target_os = "linux") {
-        let host = output(command("rustc").args(["--print", "host-tuple"])).ok_or("rustc did not run")?;
-        return Ok(host.trim().to_owned());
+        return host();
     }
     let triple = format!("{ARCH}-unknown-linux-musl");
     setup::tools(&[MUSL_GCC, READELF])?;

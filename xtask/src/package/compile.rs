@@ -1,0 +1,80 @@
+//! Compiles the package's WebAssembly, and generates its bindings.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::run::{cargo_command, command, run, target};
+use crate::tools::installed;
+use crate::tools::setup::WASM;
+
+/// LLVM options that shrink the download.
+const SMALL_CODE: &[&str] = &[
+    // Move and clear values with one instruction instead of word by word, and keep the counters of loops.
+    "-max-store-memcpy=1 -max-store-memset=1 -disable-lsr",
+    // Moving or sharing a computation costs a local variable, which compresses worse than a repetition.
+    "-disable-machine-licm -disable-machine-cse -disable-licm-promotion",
+    "-enable-pre=false -enable-load-pre=false -instcombine-code-sinking=false",
+    // Thresholds that suit WebAssembly's short calls and branches.
+    "-inline-call-penalty=15 -jump-threading-threshold=6",
+    // In a large stack frame, offsets take two bytes and rarely repeat.
+    "-inline-max-stacksize=128",
+];
+
+/// Compiles `paxoskv-web` in a copy of the project, and writes the bindings to `made`. All releases use one target
+/// directory and the same flags, so they share their dependencies.
+pub(crate) fn compile_in(
+    source: &Path,
+    arguments: &[&str],
+    rustc: &[&str],
+    made: &Path,
+) -> Result<(), String> {
+    // The package installs no subscriber, and formatting logs would be a good part of the download.
+    let features = ["--features", "tracing/max_level_off"];
+    run(cargo_rustc("paxoskv-web").current_dir(source).args(arguments).args(features).arg("--").args(rustc))?;
+    bind(&target().join(WASM).join("web/paxoskv_web.wasm"), made, "paxoskv")
+}
+
+/// Builds the demo page's QR encoder.
+pub(super) fn qr_encoder(directory: &Path) -> Result<(), String> {
+    run(cargo_rustc("paxoskv-qr").arg("--locked"))?;
+    bind(&target().join(WASM).join("web/paxoskv_qr.wasm"), directory, "qr")
+}
+
+fn cargo_rustc(package: &str) -> Command {
+    let mut cargo = cargo_command();
+    // Cargo optimises across crates only if it makes nothing that other crates can link.
+    cargo.args(["rustc", "-p", package, "--lib", "--crate-type", "cdylib"]);
+    cargo.args(["--target", WASM, "--profile", "web", "--config", &compiler_flags()]);
+    cargo.arg("--target-dir").arg(target());
+    cargo
+}
+
+/// The Cargo setting with the flags for all crates. Most inlining happens before they are linked.
+fn compiler_flags() -> String {
+    let mut flags = shorter_paths();
+    flags.push(format!("-Cllvm-args={}", SMALL_CODE.join(" ")));
+    format!("target.{WASM}.rustflags={flags:?}")
+}
+
+/// Flags that cut the paths of dependencies down to `name-version/src/…`. Panics have them in their messages, and the
+/// package must not depend on whose home directory it was built in.
+fn shorter_paths() -> Vec<String> {
+    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
+    let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo"))).unwrap_or_default();
+    let registries = fs::read_dir(home.join("registry/src")).into_iter().flatten().flatten();
+    registries.map(|registry| format!("--remap-path-prefix={}=", registry.path().display())).collect()
+}
+
+/// Writes `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm` to a directory.
+pub(crate) fn bind(module: &Path, directory: &Path, name: &str) -> Result<(), String> {
+    run(command(bindgen()?).args([module, directory]).arg(name))
+}
+
+/// Builds the generator of bindings. It has its own target directory, so that it waits for no other build.
+pub(super) fn bindgen() -> Result<PathBuf, String> {
+    let directory = installed().join("bindgen");
+    let build = ["build", "--locked", "--quiet", "-p", "paxoskv-bindgen", "--target-dir"];
+    run(cargo_command().args(build).arg(&directory))?;
+    Ok(directory.join("debug/paxoskv-bindgen").with_extension(std::env::consts::EXE_EXTENSION))
+}

@@ -1,0 +1,157 @@
+//! Builds the workspace's native tests together, and runs them with nextest.
+//!
+//! Cargo compiles a dependency again for each set of features, and the set depends on which packages a command names. So
+//! one command builds all tests. nextest then runs them from its list of binaries, which needs no lock that a
+//! background build may hold.
+
+use std::env::consts::EXE_EXTENSION;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use serde_json::{Map, Value as Json};
+
+use crate::files::{read, write};
+use crate::run::{cargo_command, command, host, optimising, output, root, shown, target};
+use crate::rust_tabs;
+use crate::tools::{self, NEXTEST};
+
+/// Which tests to run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Tier {
+    Default,
+    /// Those with `#[ignore]`.
+    Long,
+}
+
+/// nextest's list of all test binaries.
+const ALL: &str = "nextest/all.json";
+/// That of the binaries of plain `cargo test`.
+const PLAIN: &str = "nextest/plain.json";
+/// The output of `cargo metadata`.
+const WORKSPACE: &str = "nextest/workspace.json";
+
+/// Packages that are built elsewhere, besides the Rust applications for tabs.
+const EXCLUDED: [&str; 2] = ["--exclude=paxoskv-bench", "--exclude=paxoskv-bindgen"];
+
+/// Builds the tests, the examples and `paxoskv`.
+pub(super) fn build() -> Result<(), String> {
+    // The pattern adds the tests that plain `cargo test` leaves out.
+    let workspace = [&["--workspace", "--tests", "--test=*"], &EXCLUDED[..], &rust_tabs::EXCLUDED].concat();
+    for (file, targets) in [(ALL, &workspace[..]), (PLAIN, &[])] {
+        let mut list = nextest("list")?;
+        list.args(["--locked", "--list-type=binaries-only", "--message-format=json"]).args(targets);
+        println!("$ {}", shown(&list));
+        let binaries = output(optimising(&mut list).stderr(Stdio::inherit()));
+        write(&target().join(file), binaries.ok_or("the tests do not compile")?)?;
+    }
+    let metadata = output(cargo_command().args(["metadata", "--locked", "--format-version=1"]));
+    write(&target().join(WORKSPACE), metadata.ok_or("`cargo metadata` failed")?)?;
+
+    let all = binaries(ALL)?;
+    match binaries(PLAIN)?.iter().find(|(id, binary)| all.get(*id) != Some(binary)) {
+        None => Ok(()),
+        Some((id, _)) => Err(format!(
+            "{id} was built twice; add the features that `cargo tree -e features` shows only with `--workspace` \
+             to tests/e2e/smoke/Cargo.toml"
+        )),
+    }
+}
+
+fn nextest(subcommand: &str) -> Result<Command, String> {
+    let mut nextest = crate::run::outside_package(command(NEXTEST.need()?));
+    nextest.args(["nextest", subcommand]);
+    Ok(nextest)
+}
+
+fn load(file: &str) -> Result<Json, String> {
+    let text = read(&target().join(file)).map_err(|error| error + "; run `cargo xtask test build/native`")?;
+    serde_json::from_str(&text).map_err(|error| format!("{file}: {error}"))
+}
+
+/// The binaries in one of nextest's lists, by their IDs.
+fn binaries(file: &str) -> Result<Map<String, Json>, String> {
+    load(file)?["rust-binaries"].as_object().cloned().ok_or_else(|| format!("{file} lists no binaries"))
+}
+
+/// The filter for the tests of plain `cargo test`.
+pub(super) fn of_plain_cargo_test() -> Result<String, String> {
+    Ok(binaries(PLAIN)?.keys().map(|id| format!("binary_id(={id})")).collect::<Vec<_>>().join(" | "))
+}
+
+/// A command of nextest for the tests that [`build`] has built, and that match a filter.
+fn selecting(subcommand: &str, filter: &str, tier: Tier) -> Result<Command, String> {
+    let mut nextest = nextest(subcommand)?;
+    nextest.args(["--filterset", filter]);
+    if tier == Tier::Long {
+        nextest.args(["--profile=long", "--run-ignored=only"]);
+    }
+    nextest.arg("--binaries-metadata").arg(target().join(ALL));
+    nextest.arg("--cargo-metadata").arg(target().join(WORKSPACE));
+    Ok(nextest)
+}
+
+/// The command that runs each test in a process of its own, and in a network namespace if that is permitted.
+pub(super) fn each_alone(filter: &str, tier: Tier) -> Result<Command, String> {
+    let mut nextest = selecting("run", filter, tier)?;
+    if let Some(runner) = isolation() {
+        nextest.env(format!("CARGO_TARGET_{}_RUNNER", host()?.to_uppercase().replace('-', "_")), runner);
+    }
+    with_programs(nextest)
+}
+
+/// The script that runs its arguments in a network namespace, if this user can create one.
+pub(super) fn isolation() -> Option<PathBuf> {
+    let script = root().join(".ci/isolate");
+    let works = output(command(&script).arg("true")).is_some();
+    if !works {
+        println!("network namespaces need root and `ip`, so these tests share the machine's ports");
+    }
+    works.then_some(script)
+}
+
+/// The command that runs the tests of one binary in one process, where they share their browsers.
+pub(super) fn together(filter: &str, tier: Tier) -> Result<Command, String> {
+    let listed =
+        output(selecting("list", filter, tier)?.arg("--message-format=json").stderr(Stdio::inherit()));
+    let listed: Json = serde_json::from_str(&listed.ok_or("nextest did not list the tests")?)
+        .map_err(|error| format!("nextest's list: {error}"))?;
+    let suites = listed["rust-suites"].as_object().into_iter().flat_map(Map::values);
+    let selected: Vec<_> =
+        suites.map(|suite| (suite, matching(suite))).filter(|(_, tests)| !tests.is_empty()).collect();
+    let [(suite, tests)] = &selected[..] else {
+        return Err(format!("`{filter}` must select tests of exactly one binary"));
+    };
+    let field = |name| suite[name].as_str().ok_or(format!("nextest's list has no {name}"));
+    let mut binary = Command::new(field("binary-path")?);
+    binary.current_dir(field("cwd")?).args(["--include-ignored", "--exact"]).args(tests);
+    with_programs(binary)
+}
+
+fn matching(suite: &Json) -> Vec<&String> {
+    let tests = suite["testcases"].as_object().into_iter().flatten();
+    tests.filter(|(_, test)| test["filter-match"]["status"] == "matches").map(|(name, _)| name).collect()
+}
+
+fn with_programs(mut tests: Command) -> Result<Command, String> {
+    tests.env("PATH", tools::path()?).env("PAXOSKV_TEST_PROGRAM", program());
+    Ok(tests)
+}
+
+/// The binary `paxoskv`.
+pub(super) fn program() -> PathBuf {
+    target().join("debug/paxoskv").with_extension(EXE_EXTENSION)
+}
+
+/// The executable of an example.
+pub(super) fn example(name: &str) -> PathBuf {
+    target().join("debug/examples").join(name).with_extension(EXE_EXTENSION)
+}
+
+/// The names of the workspace's examples.
+pub(super) fn examples() -> Result<Vec<String>, String> {
+    let metadata = load(WORKSPACE)?;
+    let members = metadata["packages"].as_array().into_iter().flatten().filter(|it| it["source"].is_null());
+    let targets = members.filter_map(|package| package["targets"].as_array()).flatten();
+    let examples = targets.filter(|target| target["kind"][0] == "example");
+    Ok(examples.filter_map(|example| Some(example["name"].as_str()?.to_owned())).collect())
+}
