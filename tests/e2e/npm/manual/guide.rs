@@ -11,8 +11,8 @@ use serde_json::json;
 fn a_page_follows_a_key_and_another_one_reads_what_its_pass_permits() {
     let (browser, mut reader) = (Browser::start(Kind::Chromium), Reader::open("start/browser"));
     reader.follow_to("curl localhost:7401/readyz");
-    until("the server of the pages", || TcpStream::connect(reader.address("127.0.0.1:8000")).ok());
-    let tab = browser.open(&reader.address("http://localhost:8000/theme.html"));
+    until("the server of the pages", || TcpStream::connect("127.0.0.1:8000").ok());
+    let tab = browser.open("http://localhost:8000/theme.html");
     tab.shows("#theme", "not set");
     for (command, theme) in [
         ("curl -X PUT 'localhost:7401/v1/kv/theme", "dark"),
@@ -24,10 +24,10 @@ fn a_page_follows_a_key_and_another_one_reads_what_its_pass_permits() {
     }
 
     let with_pass = reader.follow_to("echo \"http://localhost:8000/config.html#");
-    tab.go(&reader.address(&with_pass));
+    tab.go(&with_pass);
     tab.shows("#config", r#"{"keys":[{"key":"config/theme","value":"dark","generation":0}]"#);
     for (method, key) in [("GET", "users/anna"), ("PUT", "config/theme")] {
-        let url = reader.address(&format!("http://localhost:7422/v1/kv/{key}"));
+        let url = format!("http://localhost:7422/v1/kv/{key}");
         let status = tab.run_with(
             "const headers = { Authorization: `Bearer ${location.hash.slice(1)}` };
              return (await fetch(given.url, { method: given.method, headers })).status",

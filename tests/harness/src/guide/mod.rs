@@ -1,6 +1,6 @@
 //! Runs the commands on a page of the manual in an empty directory, and compares their output with the page.
 //!
-//! `docs/README.md` describes the conventions of the code blocks. Free ports replace those that the pages name.
+//! `docs/README.md` describes the conventions of the code blocks. The commands use the ports that the pages name.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod page;
@@ -59,11 +59,6 @@ impl Reader {
                 Err(error) => panic!("{error}"),
             }
         }
-    }
-
-    /// An address that the page names, with the port that is used in place of its own.
-    pub fn address(&self, named: &str) -> String {
-        self.terminal.put_in(named)
     }
 
     fn step(&mut self) -> Result<String, String> {

@@ -1,6 +1,7 @@
-//! A shell in an empty folder.
+//! A shell in an empty directory.
 
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader, ErrorKind, Write};
+use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStdin, Command, Stdio};
@@ -12,15 +13,23 @@ use nix::unistd::Pid;
 use tempfile::TempDir;
 
 use super::page::Step;
-use crate::processes::{PATIENCE, free_port, program};
+use crate::processes::{PATIENCE, program, until};
 
-/// The ports of nodes in the seats 1 to 6.
-const SEATS: [u16; 6] = [7401, 7402, 7403, 7404, 7405, 7406];
+/// The ports that pages name.
+const PORTS: [u16; 12] = [7400, 7401, 7402, 7403, 7404, 7405, 7406, 7421, 7422, 8000, 8787, 9091];
 
-/// Other ports that pages name.
-const OTHERS: [u16; 6] = [7400, 7421, 7422, 8000, 9091, 8787];
+/// A terminal listens on this port, so that those in one network namespace take turns.
+const TURN: u16 = 7399;
 
-/// Commands that change nothing begin so, besides those of `curl`.
+/// Runs `paxoskv` with times that allow for a busy machine. With the default grace, a process that gets no CPU for half
+/// a second loses its locks. The commands that are left out would report that they ignore the variable.
+const PATIENT: &str = r#"#!/bin/sh
+case "$1" in node | bootstrap | demo) ;; *) export PAXOSKV_TIMEOUT="${PAXOSKV_TIMEOUT:-60s}" ;; esac
+case "$*" in demo* | lock*--ttl*) ;; *) export PAXOSKV_SESSION_GRACE="${PAXOSKV_SESSION_GRACE:-4s}" ;; esac
+exec "$PROGRAM_UNDER_TEST" "$@"
+"#;
+
+/// The prefixes of read-only commands, other than `curl`.
 const READING: [&str; 8] = [
     "paxoskv get",
     "paxoskv keys",
@@ -32,10 +41,10 @@ const READING: [&str; 8] = [
     "promtool query",
 ];
 
-/// Comes after all that a command prints.
+/// Marks the end of a command's output.
 const END: &str = "\u{1e}end";
 
-/// Whether a command changes nothing, and so can be repeated: what it prints may come true a little later.
+/// Whether a command is read-only, and so can be repeated until it prints what is expected.
 fn only_reads(command: &str) -> bool {
     let gets = command.starts_with("curl ") && !command.contains(" -X ");
     // Each repetition of a background command would leave another job running.
@@ -63,83 +72,42 @@ fn are_lines(expected: &[String], lines: &[String]) -> bool {
     }
 }
 
-/// Ports that pages name, and those that are used in their place.
-struct Ports(Vec<(u16, u16)>);
-
-impl Ports {
-    fn new() -> Self {
-        let named: Vec<u16> = SEATS.into_iter().chain(OTHERS).collect();
-        // Such as 17401, in which 7401 would be replaced again.
-        let has_a_name = |port: &u16| named.iter().any(|named| port.to_string().contains(&named.to_string()));
-        let used = std::iter::repeat_with(free_port).filter(|port| !has_a_name(port));
-        Self(named.iter().copied().zip(used).collect())
+/// Waits until the pages' ports are free. In a network namespace of the test's own, they are at once.
+fn take_turn() -> TcpListener {
+    let listen = |port| TcpListener::bind(("127.0.0.1", port));
+    let turn = loop {
+        match listen(TURN) {
+            Ok(turn) => break turn,
+            Err(error) => assert_eq!(error.kind(), ErrorKind::AddrInUse, "port {TURN}: {error}"),
+        }
+        std::thread::sleep(Duration::from_millis(200));
+    };
+    for port in PORTS {
+        until(&format!("port {port}, which the manual uses, to be free"), || listen(port).ok());
     }
-
-    fn put_in(&self, text: &str) -> String {
-        self.0
-            .iter()
-            .fold(text.to_owned(), |text, (named, used)| text.replace(&named.to_string(), &used.to_string()))
-    }
-
-    fn take_out(&self, text: &str) -> String {
-        self.0
-            .iter()
-            .fold(text.to_owned(), |text, (named, used)| text.replace(&used.to_string(), &named.to_string()))
-    }
-
-    /// The program, which looks for the usual ports where these are.
-    fn program(&self) -> String {
-        let used: Vec<String> = self.0[..SEATS.len()].iter().map(|(_, used)| used.to_string()).collect();
-        format!(
-            r#"#!/bin/sh
-# A node without arguments has its peers in a configuration file.
-if [ "$1" = node ] && [ $# -gt 1 ]; then
-    seat=0
-    for port in {ports}; do
-        seat=$((seat + 1))
-        if [ $seat = "$2" ]; then listen=127.0.0.1:$port; else join=$join${{join:+,}}127.0.0.1:$port; fi
-    done
-    case "$*" in *"--cluster-size 1"*) join= ;; esac
-    export PAXOSKV_LISTEN="${{PAXOSKV_LISTEN:-$listen}}" PAXOSKV_JOIN="${{PAXOSKV_JOIN:-$join}}"
-    [ -n "$PAXOSKV_JOIN" ] || unset PAXOSKV_JOIN
-fi
-# These commands would report that they ignore the variables.
-case "$1" in node | bootstrap | demo) unset PAXOSKV_AT PAXOSKV_TIMEOUT ;; esac
-case "$*" in demo* | lock*--ttl*) unset PAXOSKV_SESSION_GRACE ;; esac
-exec '{program}' "$@"
-"#,
-            ports = used.join(" "),
-            program = program().display()
-        )
-    }
-
-    fn at(&self) -> String {
-        let at: Vec<String> =
-            self.0[..SEATS.len()].iter().map(|(_, used)| format!("127.0.0.1:{used}")).collect();
-        at.join(",")
-    }
+    turn
 }
 
-/// A shell in an empty folder. All that it has started ends with it.
+/// A shell in an empty directory. Dropping it kills all that it has started.
 pub(super) struct Terminal {
     shell: Child,
     input: ChildStdin,
     output: Receiver<String>,
-    ports: Ports,
     home: TempDir,
+    _turn: TcpListener,
 }
 
 impl Terminal {
     pub(super) fn open() -> Self {
-        let (home, ports) = (TempDir::new().unwrap(), Ports::new());
+        let (home, _turn) = (TempDir::new().unwrap(), take_turn());
         let write = |name: &str, text: &str| {
             let path = home.path().join(name);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text).unwrap();
         };
-        // In a terminal curl shows no progress, and what it prints does not run into what comes next.
+        // As in a terminal, curl shows no progress, and its output ends with a newline.
         write(".curlrc", "silent\nshow-error\nwrite-out = \"\\n\"\n");
-        write("bin/paxoskv", &ports.program());
+        write("bin/paxoskv", PATIENT);
         let executable = std::fs::Permissions::from_mode(0o755);
         std::fs::set_permissions(home.path().join("bin/paxoskv"), executable).unwrap();
         let path = format!("{}/bin:{}", home.path().display(), std::env::var("PATH").unwrap());
@@ -151,10 +119,7 @@ impl Terminal {
             }
         }
         bash.args(["--noprofile", "--norc"]).env("HOME", home.path()).env("PATH", path);
-        // A busy machine may take longer than people would wait.
-        bash.env("PAXOSKV_AT", ports.at()).env("PAXOSKV_TIMEOUT", "60s");
-        // With the default grace, a process that gets no CPU for half a second loses its locks.
-        bash.env("PAXOSKV_SESSION_GRACE", "4s");
+        bash.env("PROGRAM_UNDER_TEST", program());
         std::fs::create_dir(home.path().join("work")).unwrap();
         bash.current_dir(home.path().join("work")).process_group(0);
         let mut shell =
@@ -166,32 +131,26 @@ impl Terminal {
                 lines.send(String::from_utf8_lossy(&line).into_owned()).ok();
             }
         });
-        Self { shell, input, output, ports, home }
-    }
-
-    /// The text with the ports that are used in place of those that it names.
-    pub(super) fn put_in(&self, text: &str) -> String {
-        self.ports.put_in(text)
+        Self { shell, input, output, home, _turn }
     }
 
     pub(super) fn save(&self, name: &str, lines: &[String]) {
-        let text = self.put_in(&(lines.join("\n") + "\n"));
+        let text = lines.join("\n") + "\n";
         std::fs::write(self.home.path().join("work").join(name), text).unwrap();
     }
 
-    /// What is in a file, if there is one.
+    /// A file's text, or the empty string if it does not exist.
     pub(super) fn saved(&self, name: &str) -> String {
         std::fs::read_to_string(self.home.path().join("work").join(name)).unwrap_or_default()
     }
 
-    /// Adds the next line that is printed, unless that takes until then or the command has ended.
-    fn read(&self, lines: &mut Vec<String>, until: Instant) -> bool {
-        let Ok(line) = self.output.recv_timeout(until.saturating_duration_since(Instant::now())) else {
+    /// Appends the next line of output. Returns false at the deadline, or once the command has ended.
+    fn read(&self, lines: &mut Vec<String>, deadline: Instant) -> bool {
+        let Ok(line) = self.output.recv_timeout(deadline.saturating_duration_since(Instant::now())) else {
             return false;
         };
-        let line = self.ports.take_out(&line);
         let (text, ended) = line.strip_suffix(END).map_or((&*line, false), |text| (text, true));
-        // The shell says which of its jobs were killed when it likes.
+        // The shell reports killed jobs at unpredictable times.
         let is_of_the_shell =
             text.contains(": line ") && ["Killed", "Terminated"].iter().any(|end| text.contains(end));
         if !text.is_empty() && !is_of_the_shell {
@@ -201,19 +160,18 @@ impl Terminal {
     }
 
     fn enter(&mut self, command: &str) {
-        let command = self.put_in(command);
         writeln!(self.input, "{{ {command}\n}} 2>&1 < /dev/null; printf '{END}\\n'").unwrap();
     }
 
-    /// Runs a command, and gives the lines that it has printed. They are an error if the page shows others.
+    /// Runs a command, and returns its output, as an error if the page shows other lines.
     pub(super) fn run(&mut self, step: &Step) -> Result<Vec<String>, Vec<String>> {
-        let until = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + PATIENCE;
         let mut lines = Vec::new();
         self.enter(&step.command);
-        while self.read(&mut lines, until) {}
+        while self.read(&mut lines, deadline) {}
         let only_reads = only_reads(&step.command);
         while !are_lines(&step.prints, &lines) {
-            if only_reads && Instant::now() < until {
+            if only_reads && Instant::now() < deadline {
                 std::thread::sleep(Duration::from_millis(200));
                 lines.clear();
                 self.enter(&step.command);
