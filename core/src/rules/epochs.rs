@@ -60,6 +60,15 @@ super::group::group! { $ epochs:
     sealed_seats_need_both_quorums: SealedSeatsNeedBothQuorums,
     /// A floor needs a frozen quorum, or other seats could choose an entry that it voids.
     compaction_needs_quorum: CompactionNeedsQuorum,
+    /// A seat freezes, or pauses for a backup, only once its votes and proposals are decided.
+    ///
+    /// Counterexample: the only seat that has learned an acknowledged put fails. The floor voids the other vote for it.
+    drain_before_freeze: DrainBeforeFreeze,
+    /// The coordinator of a pause catches up with its quorum, and each seat with the coordinator before it freezes.
+    ///
+    /// Counterexample: one frozen seat has learned an acknowledged put, and fails. The other starts the next epoch with
+    /// a seat that has only a vote for it, which the floor voids.
+    catch_up_before_freeze: CatchUpBeforeFreeze,
     /// A frozen seat does not adopt a roster that too few stores are left for.
     frozen_seats_skip_lost_rosters: FrozenSeatsSkipLostRosters,
     /// A seat that is frozen for compaction accepts nothing in its epoch but renewals and the next roster.

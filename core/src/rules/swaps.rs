@@ -45,6 +45,14 @@ super::group::group! { $ swaps:
     receipts_after_next: ReceiptsAfterNext,
     /// A seat can tell the first try of a swap from a retry and from a repeated frame.
     retries_are_marked: RetriesAreMarked,
+    /// A swap that may have been proposed has an unknown outcome while the key has not reached the expected version.
+    ///
+    /// Counterexample: a hedged swap is told that it lost. The key then reaches that version, and the first try wins.
+    unknown_before_version: UnknownBeforeVersion,
+    /// A swap of a value that may have been proposed has an unknown outcome once its generation is over.
+    ///
+    /// Counterexample: only one seat learns a swap, and fails. The entry ends, and the retry is told that it lost.
+    unknown_after_end: UnknownAfterEnd,
     /// A vote for a revision counts as undecided in fences, pauses and state transfers.
     revision_votes_are_undecided: RevisionVotesAreUndecided,
     /// A seat that catches up compares revisions.
@@ -73,6 +81,14 @@ super::group::group! { $ swaps:
     inquiries_ask_all_seats: InquiriesAskAllSeats,
     /// Those seats must have stayed linked since it was sent, because a restart can lose a receipt.
     inquiries_end_with_term: InquiriesEndWithTerm,
+    /// An acceptor that replies to an inquiry leaves the swap's generation, so that it can no longer learn the swap.
+    ///
+    /// Counterexample: the swap is told that it lost. Then a late vote reaches its proposer, which returns the value.
+    inquiries_close_the_register: InquiriesCloseTheRegister,
+    /// A put of a mutable entry that was sent goes on to a later generation only if a quorum flags none of its leases.
+    ///
+    /// Counterexample: the entry is chosen and erased before the put's seat learns that. It is then chosen again.
+    puts_inquire_first: PutsInquireFirst,
     /// A put whose latch a compaction has ended may never have been chosen, so it is not reported as erased.
     retired_latches_show_no_win: RetiredLatchesShowNoWin,
     /// Only the first try of a set gets an offer. Otherwise two seats give out the same revisions.

@@ -157,7 +157,7 @@ impl Coordinator {
         };
         let (query, is_draining) = (poll.id(), matches!(step, Step::Drain | Step::DrainToFreeze));
         let counts = |(seat, progress): &&(Seat, Progress)| match step {
-            Step::Hold => view.catch_up.knows(cx, *progress),
+            Step::Hold => view.catch_up.knows(cx, *progress) || !cx.rules.catch_up_before_freeze(),
             // The others will depend on this seat's disk.
             Step::DrainToFreeze => electorate.own().is_some_and(|own| poll.reply_of(own).is_some()),
             _ => is_draining || self.holders.contains(*seat),

@@ -188,11 +188,14 @@ impl Pause {
         epoch: Epoch,
         catch_up: &CatchUp,
     ) {
-        if self.requests.iter().all(|request| request.is_acknowledged) || registers.has_undecided() {
+        let must_drain = cx.rules.drain_before_freeze();
+        if self.requests.iter().all(|request| request.is_acknowledged)
+            || must_drain && registers.has_undecided()
+        {
             return;
         }
         // This seat's proposals can still be chosen while other seats accept.
-        let is_proposing = registers.attempts.is_proposing(registers.records());
+        let is_proposing = must_drain && registers.attempts.is_proposing(registers.records());
         // A frozen seat depends on the next roster. If one was accepted earlier and one of its stores is lost, it can
         // neither be finished nor replaced.
         let next = NextRoster::register(epoch);
@@ -200,14 +203,17 @@ impl Pause {
         for request in self.requests.iter_mut().filter(|request| !request.is_acknowledged) {
             debug_assert_eq!(request.target.is_some(), request.step == Step::Freeze);
             let is_complete = match request.target {
-                Some(target) => catch_up.knows(cx, target),
+                Some(target) => catch_up.knows(cx, target) || !cx.rules.catch_up_before_freeze(),
                 None => request.step == Step::Hold || !is_proposing,
             };
             if !is_complete || request.is_for_compaction && !may_freeze {
                 continue;
             }
             if request.step == Step::Freeze {
-                debug_assert!(!registers.has_undecided(), "a seat is frozen only once it has drained");
+                debug_assert!(
+                    !registers.has_undecided() || !must_drain,
+                    "a seat is frozen only once it has drained"
+                );
                 self.frozen_since.get_or_insert(cx.now);
                 store.freeze(cx.rules, epoch);
             }

@@ -5,11 +5,11 @@ use std::time::Duration;
 use futures::StreamExt;
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::replica::Replica;
-use paxoskv_core::wire::{Message, Op, write_frame};
+use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{Cluster, Epoch, Generation, Lease, NextRoster, Opening, Rule, Rules, Settings};
 
-use crate::rules::needs;
-use paxoskv_support::stepped::{self, Loaded, Setup, key, key_at, put};
+use crate::rules::{needs, sent_by};
+use paxoskv_support::stepped::{self, Loaded, Setup, get, key, key_at, put};
 use paxoskv_support::virtual_time::World;
 
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -216,6 +216,87 @@ fn a_quorum_compacts_and_the_absent_seat_brings_nothing_back() {
         assert_eq!(world.stored(absent, ""), None);
         assert_eq!(world.put_number(absent, "old", 1), Some((1, true)));
     }
+}
+
+/// Whether a message names the key whose home is `home`.
+fn names_key(message: &Message, home: u8) -> bool {
+    let (Message::Prepare { register, .. }
+    | Message::Accept { register, .. }
+    | Message::Read { register, .. }
+    | Message::Decided { register, .. }) = message
+    else {
+        return false;
+    };
+    register.id == key_at(home)
+}
+
+/// Acknowledges a put for which only `home` and `voter` have voted, and which only `home` has learned.
+fn with_barely_chosen_put(mut world: stepped::World, home: u8, voter: u8) -> stepped::World {
+    world.settings.keep_names_for = Duration::from_secs(1);
+    let mut world = with_one_key(world);
+    world.arrives = Some(|_, _, _| false);
+    let mut call = None;
+    let sent = sent_by(&mut world, home, |world| {
+        call = Some(world.call(home, put(&key_at(home), "acknowledged", vec![]), None));
+    });
+    world.arrives = Some(|_, _, message| matches!(message, Message::Accepted { .. }));
+    let accept = sent.into_iter().find(|message| matches!(message, Message::Accept { .. })).unwrap();
+    world.frame(home, voter, write_frame(&[accept]));
+    assert!(world.has_value(call.unwrap()));
+    world
+}
+
+/// Whether a quorum read finds that put, rather than a vacant key.
+fn has_kept_put(world: &mut stepped::World, at: u8, home: u8) -> bool {
+    world.arrives = None;
+    let call = world.call(at, get(&key_at(home)), None);
+    world.pass(10);
+    assert!(matches!(world.outcome(call), Some(Outcome::Value { .. } | Outcome::Absent { .. })));
+    world.has_value(call)
+}
+
+#[test]
+fn floor_waits_for_undecided_votes() {
+    use stepped::World;
+    needs!(DrainBeforeFreeze, |world| {
+        let mut world = with_barely_chosen_put(world, 1, 2);
+        world.kill(1);
+        // Seat 2 cannot finish its vote while a compaction is due.
+        world.arrives = Some(|_, _, message| !names_key(message, 1));
+        world.call(2, Op::End { lease: LATCH }, None);
+        world.pass(10);
+        has_kept_put(&mut world, 3, 1)
+    });
+}
+
+/// Seat 2 coordinates a compaction with seat 3. Only `learner` has learned a put, and the other cannot catch up.
+/// Then `learner` fails, and seat 1 returns with its vote.
+fn put_outlives_its_learner(world: stepped::World, learner: u8, other: u8) -> bool {
+    let mut world = with_barely_chosen_put(world, learner, 1);
+    world.kill(1);
+    world.arrives = Some(match other {
+        2 => |from, _, message| from != 2 || !matches!(message, Message::Pull { .. }),
+        _ => |from, _, message| from != 3 || !matches!(message, Message::Pull { .. }),
+    });
+    world.call(2, Op::End { lease: LATCH }, None);
+    world.pass(10);
+    world.kill(learner);
+    world.arrives = None;
+    world.start(1);
+    world.link(1, other);
+    has_kept_put(&mut world, other, learner)
+}
+
+#[test]
+fn floor_waits_for_seats_to_catch_up() {
+    use stepped::World;
+    needs!(CatchUpBeforeFreeze, |world| put_outlives_its_learner(world, 2, 3));
+}
+
+#[test]
+fn floor_waits_for_the_coordinator_to_catch_up() {
+    use stepped::World;
+    needs!(CatchUpBeforeFreeze, |world| put_outlives_its_learner(world, 3, 2));
 }
 
 #[test]

@@ -4,6 +4,7 @@ use paxoskv_core::CallId;
 use paxoskv_core::wire::{Message, Outcome, write_frame};
 
 use super::{SwapSteps, swap, with_key};
+use crate::rules::needs;
 use paxoskv_support::stepped::World;
 
 /// Also returns the first request, which has not reached seat 1.
@@ -29,12 +30,16 @@ fn is_unknown(world: &World, call: CallId) -> bool {
 
 #[test]
 fn its_outcome_is_unknown_while_a_copy_can_win() {
-    let (mut world, call, first) = start(World::default());
-    hedge(&mut world);
-    assert!(is_unknown(&world, call));
-    world.arrives = None;
-    assert!(world.wins(2, swap(0, 1)));
-    world.frame(4, 1, write_frame(&[first]));
-    world.pass(2);
-    assert_eq!(world.read(2), Some(2), "the copy has won");
+    needs!(UnknownBeforeVersion, |world| {
+        let (mut world, call, first) = start(world);
+        hedge(&mut world);
+        let has_lost = matches!(world.outcome(call), Some(Outcome::Value { won: false, .. }));
+        assert!(has_lost || is_unknown(&world, call));
+        world.arrives = None;
+        assert!(world.wins(2, swap(0, 1)));
+        world.frame(4, 1, write_frame(&[first]));
+        world.pass(2);
+        assert_eq!(world.read(2), Some(2), "the copy has won");
+        !has_lost
+    });
 }

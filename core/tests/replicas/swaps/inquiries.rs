@@ -98,6 +98,40 @@ fn a_seat_that_has_restarted_cannot_rule_out_a_win() {
 }
 
 #[test]
+fn retry_of_a_winner_is_not_told_of_a_loss_after_the_end() {
+    needs!(UnknownAfterEnd, |world| {
+        let mut world = with_key(world);
+        world.swap_and_fail();
+        assert!(world.wins(2, end()));
+        let call = world.finish(3, retry(0, 1));
+        let is_unknown = world.outcome(call) == Some(&Outcome::Failed { error: Error::LeaseEnded });
+        assert!(is_unknown || is_told_of_loss(&world, call));
+        is_unknown
+    });
+}
+
+#[test]
+fn late_vote_does_not_reveal_a_swap_that_has_lost() {
+    needs!(InquiriesCloseTheRegister, |world| {
+        let mut world = with_key(world);
+        // Seat 1 proposes the swap of seat 3. After that, it receives only the inquiry.
+        world.arrives = Some(|_, to, message| match message {
+            Message::Read { asked, .. } if to == 1 => !asked.is_empty(),
+            _ if to == 1 => matches!(message, Message::Forward { .. }),
+            _ => to != 3 || !is_about_key(message),
+        });
+        let mut call = None;
+        let sent = sent_by(&mut world, 2, |world| call = Some(world.call(3, swap(0, 1), None)));
+        let vote = sent.into_iter().find(|message| matches!(message, Message::Accepted { .. })).unwrap();
+        assert!(world.wins(2, end()));
+        assert!(is_told_of_loss(&world, call.unwrap()));
+        world.frame(2, 1, write_frame(&[vote]));
+        let peek = world.call(1, peek(&key_at(1)), None);
+        world.revision_of(peek) != Some(1)
+    });
+}
+
+#[test]
 fn a_swap_that_began_after_an_erase_does_not_win_through_another_ballot() {
     needs!(NoVotesAfterAnEnd, |world| {
         let mut world = with_key(world);
@@ -147,6 +181,27 @@ fn a_put_that_may_have_won_does_not_go_on_to_the_next_generation() {
         |message: &Message| matches!(message, Message::Forward { register, .. } if register.id == key_at(1));
     assert!(!sent.iter().any(is_proposal));
     assert_eq!(world.outcome(call), Some(&Outcome::Failed { error: Error::LeaseEnded }));
+}
+
+#[test]
+fn erased_put_is_not_chosen_again() {
+    needs!(PutsInquireFirst, |world| {
+        let mut world = world.begin();
+        world.arrives = Some(|_, to, message| to != 3 || !is_about_key(message));
+        let entry = erasable().into_mutable();
+        world.call(3, Op::Put { id: key_at(1), entry, within: None, turn: None }, None);
+        assert_eq!(world.read(2), Some(0));
+        // Only seat 2 learns the end. Seat 3 finds out no more than that the generation is over.
+        world.arrives = Some(|_, to, message| to != 3 && !is_decision(message));
+        assert!(world.wins(2, end()));
+        world.arrives = None;
+        let register = |generation| Register { id: key_at(1), generation: Generation(generation) };
+        let stale = write_frame(&[Message::Stale { register: register(0), generation: Generation(1) }]);
+        let sent = sent_by(&mut world, 1, |world| world.frame(2, 3, stale));
+        !sent.iter().any(
+            |message| matches!(message, Message::Decided { register: chosen, .. } if *chosen == register(1)),
+        )
+    });
 }
 
 #[test]

@@ -120,7 +120,14 @@ impl AcceptorHandler<'_> {
 
     pub(crate) fn handle_read(&mut self, query: Query, asked: &Asked) {
         let (rules, generation) = (self.cx.rules, query.register.generation);
-        match self.table.vote(rules, query.slot, |acceptor| acceptor.read(rules, generation)) {
+        // An inquiry asks for a receipt in a later generation. Once there, the acceptor can no longer learn the swap.
+        let stays_behind = !rules.inquiries_close_the_register()
+            && self.table.records.generation(query.slot) < generation
+            && asked.subjects().any(|subject| matches!(subject, Subject::Receipt(_)));
+        let read = |acceptor: &mut Acceptor| {
+            if stays_behind { Ok(AcceptorState::Empty {}) } else { acceptor.read(rules, generation) }
+        };
+        match self.table.vote(rules, query.slot, read) {
             Some(Ok(mut state)) => {
                 if let AcceptorState::Revising { next, .. } = &mut state {
                     // Two values may not fit in a frame, and the reader only needs to know that there is a vote.

@@ -140,7 +140,7 @@ impl Case<'_> {
         let was_in_force =
             winner == Some(swap.request) || swap.fate == Fate::Chosen && !rules.swap_must_be_in_force();
         match learned {
-            _ if is_over => after_end(swap).map_or(Wait, Tell),
+            _ if is_over => after_end(rules, swap).map_or(Wait, Tell),
             _ if version < Some(swap.expected) && !rules.read_when_behind() => {
                 self.swap_by_state(swap, learned)
             }
@@ -213,11 +213,11 @@ impl Case<'_> {
             })
         };
         if generation > swap.expected.generation {
-            return after_end(swap).map_or_else(lost, Tell);
+            return after_end(rules, swap).map_or_else(lost, Tell);
         }
         match state.filter(|entry| entry.version_in(generation) >= swap.expected) {
             // The key has yet to reach the expected version, and another copy of this swap could win then.
-            None if swap.fate != Fate::Untried => Tell(Answer::MayStillWin),
+            None if swap.fate != Fate::Untried && rules.unknown_before_version() => Tell(Answer::MayStillWin),
             None => lost(),
             Some(entry) if swap.candidate(rules, generation, entry).is_some() => Wait,
             // The version is current, but admits no such successor.
@@ -266,6 +266,7 @@ impl Case<'_> {
             sent.term.is_some_and(|term| term == inquired.term || !self.rules.inquiries_end_with_term());
         match question {
             None => Decision::Unknowable,
+            Some(Question::Leases) if !self.rules.puts_inquire_first() => Decision::Lost,
             Some(Question::Leases) if replies != Replies::Few && !is_flagged => Decision::Lost,
             Some(Question::Leases) => Wait,
             // A seat may have lost what it knew.
@@ -286,9 +287,10 @@ impl Case<'_> {
 /// A swap's answer once the expected generation is over, unless the key's current state has to be read.
 ///
 /// Receipts cannot show that a value was never visible: its entry may have ended before a quorum learned it.
-fn after_end<'a>(swap: &Swap) -> Option<Answer<'a>> {
+fn after_end<'a>(rules: Rules, swap: &Swap) -> Option<Answer<'a>> {
     match (swap.fate, &swap.value) {
         (Fate::Chosen, None) => Some(Answer::Done),
+        (Fate::Unknown, Some(_)) if !rules.unknown_after_end() => None,
         (Fate::Chosen | Fate::Unknown, Some(_)) => Some(Answer::LeaseEnded),
         (Fate::Unknown, None) | (Fate::Untried | Fate::Lost, _) => None,
     }
