@@ -4,6 +4,7 @@ mod calls;
 pub mod docs;
 pub mod javascript;
 pub(crate) mod rustdoc;
+pub(crate) mod safety;
 pub mod versions;
 
 use crate::fuzz;

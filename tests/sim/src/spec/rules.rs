@@ -1,4 +1,4 @@
-//! The safety rules. One that has a counterpart in `core/src/rules` has the same name.
+//! The safety rules. Each has a switch of the same name in `core/src/rules`, and a claim in the safety argument.
 
 /// All rules, or all but one.
 #[derive(Clone, Copy)]

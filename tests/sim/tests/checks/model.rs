@@ -168,26 +168,3 @@ fn the_specification_needs_each_rule() {
         println!("without {rule:?}: {report}");
     }
 }
-
-#[test]
-fn safety_argument_names_real_functions_and_rules() {
-    const PAGE: &str = include_str!("../../../../docs/internals/protocol.md");
-    let section = PAGE.split("\n## ").find(|section| section.starts_with("Safety argument")).unwrap();
-    let claims =
-        section.lines().map(|line| line.split(" | ").collect::<Vec<_>>()).filter(|cells| cells.len() == 4);
-    let claims: Vec<_> =
-        claims.filter(|cells| cells[0].trim_start_matches("| ").parse::<u8>().is_ok()).collect();
-    assert!(claims.len() > 10);
-    for cells in claims {
-        for link in cells[2].split(", ") {
-            let (function, label) = link.trim_start_matches("[`").split_once("`]").unwrap();
-            let path = section.lines().find_map(|line| line.strip_prefix(label)?.strip_prefix(": ")).unwrap();
-            let source =
-                std::fs::read_to_string(std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap();
-            assert!(["(", "<"].iter().any(|next| source.contains(&format!("fn {function}{next}"))), "{link}");
-        }
-        for name in cells[3].split('`').skip(1).step_by(2) {
-            assert!(paxoskv_sim::spec::Rule::ALL.iter().any(|rule| format!("{rule:?}") == name), "{name}");
-        }
-    }
-}
