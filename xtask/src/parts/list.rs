@@ -46,6 +46,7 @@ fn deterministic() -> Vec<Part> {
         Part::new("check/structure", structure::check_all),
         Part::new("check/formatting", checks::formatting),
         Part::new("check/versions", checks::versions::check),
+        Part::new("check/safety-argument", checks::safety::check),
         Part::new("native/cargo-test", native::cargo_test).reads(PRODUCT).reads(SIM).reads(&[
             "README.md",
             "core",
