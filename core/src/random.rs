@@ -16,6 +16,11 @@ impl Random {
         Self(random)
     }
 
+    /// The start of another stream of the same seed. This generator does not advance.
+    pub(crate) fn stream(&self, source: u64) -> Self {
+        Self::new(self.0.get_seed(), source)
+    }
+
     /// 16 random bytes, for use as a unique ID.
     pub(crate) fn name(&mut self) -> [u8; 16] {
         let mut name = [0; 16];

@@ -206,9 +206,7 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         // The handle and the replica use separate streams of the same seed.
         let random = Random::new(entropy, 1);
         let published = Published::new(Arc::new(timer.clock()), timer.wall_clock());
-        #[cfg(not(target_family = "wasm"))]
-        let published = published.named(plan.cluster.clone(), seat);
-        let published = Arc::new(published);
+        let published = Arc::new(published.named(plan.cluster.clone(), seat));
         published.set_clocks(Moment { steady: timer.now(), unix: timer.unix() });
         let name = plan.cluster.clone().unwrap_or_default();
         let settings = plan.settings;

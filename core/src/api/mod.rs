@@ -173,7 +173,6 @@ pub(crate) struct Shared {
     nonces: nonces::Nonces,
     has_seat: bool,
     lanes: Lanes,
-    #[cfg(not(target_family = "wasm"))]
     watches: watch::shared::SharedWatches,
     combiner: keys::combine::Combiner,
     settings: Settings,
@@ -214,7 +213,6 @@ impl Cluster {
             nonces,
             has_seat,
             lanes: Lanes::default(),
-            #[cfg(not(target_family = "wasm"))]
             watches: watch::shared::SharedWatches::default(),
             combiner: keys::combine::Combiner::default(),
             settings,
@@ -473,7 +471,6 @@ impl Cluster {
 
     /// Runs code that logs outside the driver, so that its lines name this node too.
     fn log(&self, log: impl FnOnce()) {
-        #[cfg(not(target_family = "wasm"))]
         let _entered = self.shared.published.log_name.enter();
         log();
     }

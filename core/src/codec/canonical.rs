@@ -26,8 +26,7 @@ pub(crate) fn canonical(bytes: &[u8]) -> Result<Vec<u8>, Malformed> {
 
 /// Whether the bytes are one data item in deterministic encoding.
 pub(crate) fn is_canonical(bytes: &[u8]) -> bool {
-    // In browsers, less code matters more than fewer allocations.
-    cfg!(not(target_family = "wasm")) && is_plain(bytes) || survives_encoding(bytes)
+    is_plain(bytes) || survives_encoding(bytes)
 }
 
 /// Kept out of line, so that the common case needs no stack frame.

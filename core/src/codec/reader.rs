@@ -132,11 +132,7 @@ impl<'a> Reader<'a> {
     #[inline]
     pub fn array_of(&mut self, len: usize) -> Result<(), Malformed> {
         // Callers pass a constant, so the usual head is a single comparison.
-        if cfg!(not(target_family = "wasm"))
-            && len < 24
-            && len < self.rest.len()
-            && self.eat(0x80 | len as u8)
-        {
+        if len < 24 && len < self.rest.len() && self.eat(0x80 | len as u8) {
             return Ok(());
         }
         if self.array()? == len { Ok(()) } else { Err(self.malformed("an array of a different length")) }

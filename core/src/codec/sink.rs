@@ -1,7 +1,6 @@
 //! The output of ciborium, which encodes callers' keys and values.
 
 /// ciborium writes each head as one byte and an argument that is usually empty. Neither needs a general copy.
-#[cfg(not(target_family = "wasm"))]
 pub(crate) fn sink(output: &mut Vec<u8>) -> impl std::io::Write {
     use std::io::{Result, Write};
 
@@ -28,10 +27,4 @@ pub(crate) fn sink(output: &mut Vec<u8>) -> impl std::io::Write {
     }
 
     Sink(output)
-}
-
-/// In browsers, less code matters more.
-#[cfg(target_family = "wasm")]
-pub(crate) fn sink(output: &mut Vec<u8>) -> &mut Vec<u8> {
-    output
 }

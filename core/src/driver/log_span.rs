@@ -7,6 +7,7 @@ use tracing::level_filters::LevelFilter;
 use tracing::span::EnteredSpan;
 use tracing::{Span, error_span};
 
+use super::HAS_LOGS;
 use crate::types::Seat;
 
 /// What a node is called in the log.
@@ -20,8 +21,8 @@ pub(crate) struct LogName {
 impl LogName {
     /// Does nothing in the driver's tasks, which are within the span already.
     pub(crate) fn enter(&self) -> Option<EnteredSpan> {
-        let is_within = Span::current().metadata().is_some_and(|span| span.target() == module_path!());
-        (!is_within).then(|| self.span().entered())
+        let is_within = || Span::current().metadata().is_some_and(|span| span.target() == module_path!());
+        (HAS_LOGS && !is_within()).then(|| self.span().entered())
     }
 
     /// Its level is the highest, so that a filter that shows a line of this crate also shows the span.
@@ -52,7 +53,7 @@ impl<F: Future> Future for InSpan<F> {
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
         let Self { driver, name, span } = self.get_mut();
-        if LevelFilter::current() == LevelFilter::OFF {
+        if !HAS_LOGS || LevelFilter::current() == LevelFilter::OFF {
             return driver.as_mut().poll(cx);
         }
         span.get_or_insert_with(|| name.span()).in_scope(|| driver.as_mut().poll(cx))

@@ -8,16 +8,14 @@
 //! | `running` | Dispatch of inputs and outputs |
 //! | `survey` | The check that all addresses lead to one cluster |
 //! | `published` | State that handles can read and wait on |
-//! | `log_span`, `long_wait` | The node's name in the log, and the warning about waiting calls; native only |
+//! | `log_span`, `long_wait` | The node's name in the log, and the warning about waiting calls |
 //!
 //! The driver implements group commit. In each cycle it passes all ready inputs to the replica, and persists the
 //! resulting writes as one batch. The replica keeps running while a batch is in flight, and its new writes go into the
 //! next batch.
 
 mod command;
-#[cfg(not(target_family = "wasm"))]
 mod log_span;
-#[cfg(not(target_family = "wasm"))]
 mod long_wait;
 mod pending;
 mod published;
@@ -34,10 +32,10 @@ use std::time::Duration;
 use futures::channel::mpsc;
 use futures::future::{Fuse, FusedFuture};
 use futures::{FutureExt, StreamExt};
+use tracing::level_filters::{LevelFilter, STATIC_MAX_LEVEL};
 use tracing::{info, warn};
 
 pub(crate) use command::{AfterEpoch, Command, Deadline, Task};
-#[cfg(not(target_family = "wasm"))]
 use log_span::LogName;
 pub(crate) use published::{Published, Topic, Waiting};
 use running::{Ready, Running};
@@ -51,6 +49,9 @@ use crate::types::Error;
 
 /// The maximum number of inputs per cycle, so that a flood of requests cannot delay replies.
 const CYCLE: usize = 512;
+
+/// False if logs are compiled out, as in the npm package. Code that only serves them is then not linked.
+const HAS_LOGS: bool = !matches!(STATIC_MAX_LEVEL, LevelFilter::OFF);
 
 pub(crate) struct Driver<S, T, C> {
     pub(crate) setup: Setup,
@@ -80,13 +81,8 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
     /// Runs until the node has left, all handles are dropped, or the storage fails.
     pub(crate) fn run(self) -> impl Future<Output = Result<(), Error>> {
         let closes = CloseOnDrop(self.published.clone());
-        cfg_select! {
-            target_family = "wasm" => self.serve(closes),
-            _ => {
-                let name = self.published.log_name.clone();
-                log_span::InSpan::new(self.serve(closes), name)
-            }
-        }
+        let name = self.published.log_name.clone();
+        log_span::InSpan::new(self.serve(closes), name)
     }
 
     async fn serve(mut self, _closes: CloseOnDrop) -> Result<(), Error> {
@@ -96,11 +92,11 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         };
         let only_joins = self.setup.seat.is_some() && self.setup.cluster_size.is_none();
         // Tokio runs a woken driver before the other callers, each of which would then get a frame of its own.
-        let gathers_calls = self.setup.seat.is_none() && cfg!(not(target_family = "wasm"));
+        let gathers_calls = self.setup.seat.is_none();
         let has_records = !loaded.records.is_empty();
         // Boxed, because this future is copied several times on its way to an executor, whose stack may be small.
         let replica = Box::new(Replica::new(self.setup, loaded)?);
-        if has_records && cfg!(not(target_family = "wasm")) {
+        if has_records {
             // A poll that loads records uses no other port, so a native node can make it on a blocking thread.
             yield_now().await;
         }

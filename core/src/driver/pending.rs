@@ -29,23 +29,16 @@ impl Reply {
     }
 }
 
-/// What a call waits for. Browsers do not log long waits, and keep nothing.
+/// What a call waits for.
 #[derive(Clone, Copy)]
 pub(super) struct Awaits {
     /// Only a quorum, as opposed to a change, a lock, a message or a time.
-    #[cfg(not(target_family = "wasm"))]
     quorum: bool,
 }
 
 impl Awaits {
-    pub(super) const QUORUM: Self = Self {
-        #[cfg(not(target_family = "wasm"))]
-        quorum: true,
-    };
-    pub(super) const EVENT: Self = Self {
-        #[cfg(not(target_family = "wasm"))]
-        quorum: false,
-    };
+    pub(super) const QUORUM: Self = Self { quorum: true };
+    pub(super) const EVENT: Self = Self { quorum: false };
 
     pub(super) fn of(op: &Op) -> Self {
         match op {
@@ -91,7 +84,6 @@ impl Pending {
         Some(reply)
     }
 
-    #[cfg(not(target_family = "wasm"))]
     pub(super) fn oldest_awaiting_quorum(&self) -> Option<CallId> {
         self.replies.iter().filter(|(_, (.., awaits))| awaits.quorum).map(|(call, _)| *call).min()
     }

@@ -41,7 +41,6 @@ pub(crate) struct Published {
     /// The wall clock minus the steady clock, in milliseconds (wrapping).
     ahead: AtomicU64,
     state: Mutex<State>,
-    #[cfg(not(target_family = "wasm"))]
     pub(crate) log_name: super::LogName,
 }
 
@@ -149,12 +148,10 @@ impl Published {
             wall_clock,
             ahead: AtomicU64::new(0),
             state: Mutex::default(),
-            #[cfg(not(target_family = "wasm"))]
             log_name: super::LogName::default(),
         }
     }
 
-    #[cfg(not(target_family = "wasm"))]
     pub(crate) fn named(self, cluster: Option<String>, seat: Option<crate::types::Seat>) -> Self {
         Self { log_name: super::LogName { cluster, seat }, ..self }
     }
@@ -276,8 +273,8 @@ impl Published {
     pub(super) fn end_cycle(&self, counters: Counters, cluster_id: Option<ClusterId>) {
         let mut state = self.state();
         (state.counters, state.cluster_id) = (counters, cluster_id);
-        // The npm package has neither logs nor metrics. Its hook prints each text once.
-        if cfg!(target_family = "wasm")
+        // Without logs, nothing else would show these. The npm package's hook prints each text once.
+        if !super::HAS_LOGS
             && let Some(warn) = state.warn
         {
             drop(state);

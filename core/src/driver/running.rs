@@ -66,7 +66,6 @@ pub(super) struct Running<'a, T, C> {
     links_due: Duration,
     /// The last status line that was logged.
     logged: String,
-    #[cfg(not(target_family = "wasm"))]
     long_wait: super::long_wait::LongWait,
 }
 
@@ -101,7 +100,6 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             quota_due: Duration::ZERO,
             links_due: Duration::ZERO,
             logged: String::new(),
-            #[cfg(not(target_family = "wasm"))]
             long_wait: Default::default(),
         }
     }
@@ -146,8 +144,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         if self.timer.now() >= self.links_due {
             self.links_due = self.timer.now().saturating_add(LINKS_INTERVAL);
             self.replica.review_links(&mut self.transport);
-            #[cfg(not(target_family = "wasm"))]
-            if tracing::level_filters::LevelFilter::current() >= tracing::Level::WARN {
+            if super::HAS_LOGS && tracing::level_filters::LevelFilter::current() >= tracing::Level::WARN {
                 self.long_wait.review(
                     self.pending.oldest_awaiting_quorum(),
                     self.timer.now(),

@@ -55,7 +55,6 @@ pub struct Counters {
     /// Whether a batch has been in progress for so long that the storage seems to hang. The seat cannot vote meanwhile.
     pub is_stalled: bool,
     /// Keys whose decided entries currently differ from another seat's, because a storage has lost durable writes.
-    /// Always 0 in wasm.
     pub differing: u64,
     /// Keys for which this node currently holds state.
     pub keys: u64,

@@ -6,17 +6,12 @@ use std::fmt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-#[cfg(not(target_family = "wasm"))]
 use super::key_bytes::KeyBytes;
 use super::{Error, Generation};
 use crate::codec::{
     Head, Hex, Malformed, Quoted, Reader, Wire, Writer, canonical, deserialize, is_canonical, sink,
     wire_struct,
 };
-
-/// In browsers, less code matters more than fewer allocations.
-#[cfg(target_family = "wasm")]
-type KeyBytes = std::sync::Arc<[u8]>;
 
 /// A key: any CBOR data item, held in core deterministic encoding (RFC 8949 §4.2.1).
 ///
@@ -98,7 +93,7 @@ impl Wire for Key {
 }
 
 /// Reads a key's bytes, and rejects them unless they are in deterministic encoding.
-#[cfg_attr(not(target_family = "wasm"), inline(always))]
+#[inline(always)]
 fn read_key<'a>(r: &mut Reader<'a>) -> Result<&'a [u8], Malformed> {
     let bytes = r.bytes()?;
     if is_canonical(bytes) { Ok(bytes) } else { Err(r.malformed("a key in deterministic encoding")) }
@@ -203,9 +198,8 @@ impl KeyId {
     }
 
     /// `key` must be in deterministic encoding.
-    #[cfg_attr(not(target_family = "wasm"), inline(always))] // Most callers name a constant bucket.
+    #[inline(always)] // Most callers name a constant bucket.
     pub(crate) fn join(bucket: &str, key: &[u8]) -> Self {
-        #[cfg(not(target_family = "wasm"))]
         if let Some(bytes) = KeyBytes::inline([&[bucket.len() as u8], bucket.as_bytes(), key]) {
             return Self(bytes);
         }
@@ -318,7 +312,7 @@ impl fmt::Debug for KeyId {
 impl Wire for KeyId {
     fn write(&self, w: &mut Writer) {
         match self.bytes() {
-            [0, key @ ..] if cfg!(not(target_family = "wasm")) && key.len() < 24 => {
+            [0, key @ ..] if key.len() < 24 => {
                 w.raw(&[0x82, 0x60, 0x40 | key.len() as u8]); // The three heads of a short key in the default bucket.
                 w.raw(key);
             }
@@ -328,7 +322,7 @@ impl Wire for KeyId {
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
         r.array_of(2)?;
         // Most keys are in the default bucket, whose empty name needs no validation.
-        if cfg!(not(target_family = "wasm")) && r.eat(0x60) {
+        if r.eat(0x60) {
             return Ok(Self::join("", read_key(r)?));
         }
         let bucket = read_bucket(r)?;
@@ -337,7 +331,7 @@ impl Wire for KeyId {
 }
 
 /// Kept out of line, so that a short key in the default bucket saves and restores fewer registers.
-#[cfg_attr(not(target_family = "wasm"), inline(never))]
+#[inline(never)]
 fn write_parts((bucket, key): (&[u8], &[u8]), w: &mut Writer) {
     w.array(2);
     w.utf8(bucket);

@@ -59,7 +59,7 @@ impl Lease {
     }
 
     /// Returns the lease whose end register has the key `id`, or `None` for any other key.
-    #[cfg_attr(not(target_family = "wasm"), inline)]
+    #[inline]
     pub fn of_end(id: &KeyId) -> Option<Self> {
         id.is_in(ENDS).then(|| decode(id.key()).ok()).flatten()
     }

@@ -10,7 +10,6 @@ mod health;
 mod horizon;
 mod identity;
 mod key;
-#[cfg(not(target_family = "wasm"))]
 mod key_bytes;
 mod lease;
 mod limits;

@@ -113,14 +113,12 @@ impl Receipt {
 }
 
 impl From<RequestId> for SwapId {
-    #[cfg_attr(target_family = "wasm", inline(never))] // WebAssembly has no instruction that reverses bytes.
     fn from(request: RequestId) -> Self {
         Self(u128::from_be_bytes(request.0))
     }
 }
 
 impl From<SwapId> for RequestId {
-    #[cfg_attr(target_family = "wasm", inline(never))] // WebAssembly has no instruction that reverses bytes.
     fn from(id: SwapId) -> Self {
         Self(id.0.to_be_bytes())
     }

@@ -11,11 +11,8 @@ use crate::codec::{
     Form, Malformed, Reader, Wire, Writer, deserialize, sink, successor, well_formed, wire_struct,
 };
 
-/// Shared bytes without a weak count, which would take memory for every stored key. Browsers reuse the code of `Arc`.
-#[cfg(not(target_family = "wasm"))]
+/// Shared bytes without a weak count, which would take memory for every stored key.
 type Bytes = triomphe::Arc<[u8]>;
-#[cfg(target_family = "wasm")]
-type Bytes = Arc<[u8]>;
 
 /// A value: any CBOR data item.
 ///

@@ -51,7 +51,7 @@ impl Report {
     }
 
     pub(super) fn of_key(id: &KeyId) -> Option<Self> {
-        if cfg!(not(target_family = "wasm")) && id.is_in(CLAIMS) {
+        if id.is_in(CLAIMS) {
             return decode(id.key()).ok().map(|latch| Self::Claims { latch });
         }
         let [report, compare] = [false, true].map(|compare| Self::Health { compare });

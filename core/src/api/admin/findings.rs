@@ -54,7 +54,7 @@ impl Cluster {
             _ => return message,
         };
         for found in self.findings(timeout).await.unwrap_or_default() {
-            if found.causes.as_deref() == Some(code) && !contains(&message, &found.text) {
+            if found.causes.as_deref() == Some(code) && !message.contains(&found.text) {
                 message += "; ";
                 message += &found.text;
             }
@@ -77,9 +77,4 @@ impl Cluster {
     pub fn report_problems(&self, problems: Vec<String>) {
         self.shared.send(Command::Problems(problems)).ok();
     }
-}
-
-/// `str::contains` would add a kilobyte to the compressed WebAssembly.
-fn contains(text: &str, part: &str) -> bool {
-    (0..text.len()).any(|at| text.as_bytes()[at..].starts_with(part.as_bytes()))
 }

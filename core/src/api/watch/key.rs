@@ -45,7 +45,6 @@ impl At {
     }
 
     /// A read or a deadline cannot be shared. Nor can an error, which may be older than this watcher's request.
-    #[cfg(not(target_family = "wasm"))]
     async fn shared_state(&self) -> Result<State, Error> {
         if let Some(known) = self.known.filter(|_| self.call.due.at().is_none()) {
             let shared = self.call.cluster.shared.watches.join((self.id.clone(), known), || {
@@ -62,10 +61,7 @@ impl At {
 
     async fn next(&mut self) -> Result<State, Error> {
         loop {
-            #[cfg(not(target_family = "wasm"))]
             let state = self.shared_state().await?;
-            #[cfg(target_family = "wasm")]
-            let state = self.call.state(self.request()).await?;
             self.known = Some(state.position());
             if state.generation >= self.from {
                 return Ok(state);

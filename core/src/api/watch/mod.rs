@@ -4,5 +4,4 @@ mod feed;
 pub(super) mod key;
 pub(super) mod map;
 pub(super) mod prefix;
-#[cfg(not(target_family = "wasm"))]
 pub(super) mod shared;

@@ -1,7 +1,6 @@
 //! Lets a node's watchers of one key share a request, so that a change costs one response per node.
 //!
 //! A watch request is answered with any state after the one that it names, so it does not matter who sent it, or when.
-//! The browser build leaves this out, to keep the download small.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -469,10 +469,8 @@ fn report_on_store(registers: &Registers, report: Report) -> Outcome {
     match report {
         Report::Usage => Outcome::report(&registers.records().size.usage()),
         Report::VacantKeys => Outcome::report(&(registers.sweep.vacant() as u64)),
-        Report::Claims { latch } if cfg!(not(target_family = "wasm")) => {
-            Outcome::report(&claims(&registers.table, latch))
-        }
-        Report::Findings | Report::Health { .. } | Report::Releases | Report::Claims { .. } => {
+        Report::Claims { latch } => Outcome::report(&claims(&registers.table, latch)),
+        Report::Findings | Report::Health { .. } | Report::Releases => {
             Outcome::Failed { error: not_executed() }
         }
     }

@@ -76,7 +76,7 @@ impl Frames {
 
     /// Adds all of these messages or none. A link may queue as many bytes as are left of `limit`, so that it always
     /// leaves capacity for others. Its first messages are accepted until all links together hold twice the limit.
-    #[cfg_attr(not(target_family = "wasm"), inline(always))] // The loops vanish for a single message.
+    #[inline(always)] // The loops vanish for a single message.
     pub(super) fn add(&mut self, link: LinkId, messages: &[&[u8]], max_frame: usize, limit: usize) {
         let at = self.links.partition_point(|queue| queue.link < link);
         if self.links.get(at).is_none_or(|queue| queue.link != link) {

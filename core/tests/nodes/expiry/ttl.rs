@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use futures::TryStreamExt;
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::{Cluster, Effect, Error, Loss, SessionId, Settings};
+use paxoskv_core::recipes::delegated::{
+    self, Answer, Kind, Otherwise, Released, Renewer, Request, RequestName, RequestNumber, Through,
+};
+use paxoskv_core::{Cluster, Effect, Error, Loss, SessionId, Settings, Value};
 
 use paxoskv_support::virtual_time::{World, test};
 
@@ -255,4 +258,35 @@ fn a_session_expires_although_the_seat_never_runs_for_long() {
         world.pass(Duration::ZERO);
     }
     assert_eq!(world.run(node.session_info(session)), Ok(None));
+}
+
+#[test]
+fn every_node_refuses_a_reused_request_number() {
+    let mut world = World::new();
+    let nodes = nodes(&mut world);
+    let session = world.run(nodes[0].open_session().ttl(10 * TTL)).unwrap().detach();
+    let name = RequestName::Number(RequestNumber::new(0).unwrap());
+    let acquire = |node: &Cluster, lock: &str| {
+        let request = Request {
+            kind: Kind::Lock,
+            name: lock.into(),
+            value: Value::new(&1).unwrap(),
+            through: Through::Given { session, ttl: None, name: Some(name) },
+            otherwise: Otherwise::Wait,
+            renewer: Renewer::Client,
+            timeout: TTL,
+        };
+        let node = node.clone();
+        async move { request.acquire(&node).await.unwrap() }
+    };
+    let Answer::Granted(held) = world.run(acquire(&nodes[0], "a")) else { panic!("the lock is free") };
+    assert_eq!(held.detach(), session);
+    world.pass(SECOND);
+    for node in nodes.clone() {
+        let answer = world.run(acquire(&node, "b"));
+        assert!(matches!(answer, Answer::NameInUse), "{answer:?}");
+        let release = async move { delegated::release(&node, Kind::Lock, "b", session, name, TTL).await };
+        assert_eq!(world.run(release), Ok(Released::NameInUse));
+    }
+    assert!(world.run(nodes[1].lock("a").try_now()).unwrap().is_none());
 }

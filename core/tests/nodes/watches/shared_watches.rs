@@ -1,4 +1,4 @@
-//! A native node's watchers of one key share a request.
+//! A node's watchers of one key share a request.
 
 use std::time::Duration;
 

@@ -37,6 +37,9 @@ const STORE_ID: u8 = 0x50;
 /// The first byte of a session's encoded lease: the CBOR header of an array of four items.
 const SESSION_LEASE: u8 = 0x84;
 
+/// The random stream that seeds the index of the keys. Peers see numbers from streams 0 to 2.
+const INDEX_STREAM: u64 = 3;
+
 /// The mark of a complete copy of unknown age. A higher one is the time at which the copy was current.
 #[cfg(feature = "rooms")]
 const UNDATED_COPY: u64 = 1;
@@ -151,6 +154,7 @@ impl Store {
         let mut store = Self::new(meta, loaded.opening);
         store.meta_is_dirty = true;
         let mut registers = Registers::new(cluster.to_owned(), cluster_size.unwrap_or(1));
+        registers.table.records.seed_index(random.stream(INDEX_STREAM).number());
         for record in loaded.records {
             match record.key.first() {
                 Some(&KEY_ID) => {

@@ -47,7 +47,7 @@ pub(in crate::replica::registers) enum Decision<'a> {
 
 impl Decision<'_> {
     /// Sends the answer, if there is one. Returns whether the request stays pending.
-    #[cfg_attr(not(target_family = "wasm"), inline(always))] // Most requests wait.
+    #[inline(always)] // Most requests wait.
     pub(in crate::replica::registers) fn deliver(
         self,
         cx: &mut Context,
@@ -61,7 +61,7 @@ impl Decision<'_> {
 }
 
 /// See the [module](self). `generation` is that of the request's attempt.
-#[cfg_attr(not(target_family = "wasm"), inline(always))] // Each caller has one kind of evidence.
+#[inline(always)] // Each caller has one kind of evidence.
 pub(in crate::replica::registers) fn decide<'a>(
     rules: Rules,
     generation: Generation,

@@ -2,10 +2,11 @@
 
 use std::hash::{BuildHasher, Hasher};
 
-use hashbrown::{DefaultHashBuilder, HashTable};
+use foldhash::SharedSeed;
+use foldhash::fast::{FoldHasher, RandomState};
+use hashbrown::HashTable;
 
 use crate::replica::runtime::Slot;
-use crate::types::fnv_of;
 
 /// A hash table moves all its items when it grows, and the seat answers nothing meanwhile. So an index of this many
 /// keys is split into [`SHARDS`] tables, which grow one at a time.
@@ -13,15 +14,13 @@ const SPLIT_AT: usize = 3_000;
 
 const SHARDS: usize = 256;
 
-/// Browsers hold few keys, so they leave out the code for shards and for a second hash function.
-const IS_NATIVE: bool = cfg!(not(target_family = "wasm"));
-
 #[derive(Clone)]
 pub(super) struct Index {
     /// Slots with their keys' hashes, so that growing a table does not read the keys.
     shards: Vec<HashTable<(u32, Slot)>>,
-    /// Its random seed affects only the layout of the tables, which nothing can observe.
-    hasher: Option<DefaultHashBuilder>,
+    /// The hash function's two seeds. They affect only the layout of the tables, which nothing can observe.
+    seed: u64,
+    shared_seed: SharedSeed,
 }
 
 /// Expands a hash to 64 bits. A table uses both the highest and the lowest bits, so these must vary within a shard.
@@ -30,21 +29,19 @@ fn spread(hash: u32) -> u64 {
 }
 
 impl Index {
-    pub(super) fn new() -> Self {
-        Self { shards: vec![HashTable::new()], hasher: IS_NATIVE.then(DefaultHashBuilder::default) }
+    /// foldhash draws its own seeds from memory addresses. On WebAssembly those are the same in every run, so only
+    /// `entropy` makes it unpredictable which keys collide.
+    pub(super) fn new(entropy: u64) -> Self {
+        let seed = RandomState::default().hash_one(0_u8) ^ entropy;
+        Self { shards: vec![HashTable::new()], seed, shared_seed: SharedSeed::from_u64(seed) }
     }
 
     /// `id` has the [bytes](crate::types::KeyId::bytes) of a key.
     pub(super) fn hash(&self, id: &[u8]) -> u32 {
-        match &self.hasher {
-            Some(builder) if IS_NATIVE => {
-                // `hash_one` would spend another round on a length prefix.
-                let mut hasher = builder.build_hasher();
-                hasher.write(id);
-                hasher.finish() as u32
-            }
-            _ => fnv_of(id) as u32,
-        }
+        // `hash_one` would spend another round on a length prefix.
+        let mut hasher = FoldHasher::with_seed(self.seed, &self.shared_seed);
+        hasher.write(id);
+        hasher.finish() as u32
     }
 
     /// The highest bits of a hash select its shard. Shards of equal size would all double at the same time, so the
@@ -63,7 +60,7 @@ impl Index {
     }
 
     pub(super) fn insert(&mut self, hash: u32, slot: Slot) {
-        if IS_NATIVE && matches!(&self.shards[..], [only] if only.len() >= SPLIT_AT) {
+        if matches!(&self.shards[..], [only] if only.len() >= SPLIT_AT) {
             let all = std::mem::replace(&mut self.shards, vec![HashTable::new(); SHARDS]);
             all.into_iter().flatten().for_each(|(hash, slot)| self.insert(hash, slot));
         }

@@ -8,9 +8,8 @@ use crate::replica::runtime::Slot;
 use crate::sorted::{Gather, Map, Set};
 use crate::types::{Incarnation, KeyId, Lease, SessionId};
 
-/// A session with this many keys also has them in listing order. Browsers hold few keys, and leave out that code.
+/// A session with this many keys also has them in listing order.
 const ORDER_FROM: usize = 512;
-const HAS_ORDER: bool = cfg!(not(target_family = "wasm"));
 
 #[derive(Clone, Default)]
 pub(crate) struct Leases {
@@ -55,7 +54,7 @@ impl Leases {
             }
         }
         let keys = self.attached.entry(lease.clone()).or_default();
-        if !keys.insert(key) || !HAS_ORDER || lease.session().is_none() {
+        if !keys.insert(key) || lease.session().is_none() {
             return;
         }
         let insert = |order: &mut Order, key| {
@@ -73,7 +72,6 @@ impl Leases {
         let Some(keys) = self.attached.get_mut(lease) else { return };
         debug_assert!(!keys.is_empty(), "a lease without keys is removed");
         if keys.remove(&key)
-            && HAS_ORDER
             && let Some(order) = self.ordered.get_mut(lease)
         {
             records.id(key).inspect(|id| order.remove(id, key));
@@ -85,9 +83,7 @@ impl Leases {
     }
 
     fn take_keys(&mut self, lease: &Lease) -> Set<Slot> {
-        if HAS_ORDER {
-            self.ordered.remove(lease);
-        }
+        self.ordered.remove(lease);
         self.attached.remove(lease).unwrap_or_default()
     }
 
@@ -98,7 +94,7 @@ impl Leases {
         lease: &Lease,
         first: &KeyId,
     ) -> Option<impl Iterator<Item = &'a KeyId> + use<'a>> {
-        let order = HAS_ORDER.then(|| self.ordered.get(lease))??;
+        let order = self.ordered.get(lease)?;
         Some(order.from(first.clone(), |slot| records.id(slot)).map(|(id, _)| id))
     }
 

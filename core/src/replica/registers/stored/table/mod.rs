@@ -429,7 +429,7 @@ struct Position {
 }
 
 impl Position {
-    #[cfg_attr(not(target_family = "wasm"), inline(always))] // It runs before and after every vote.
+    #[inline(always)] // It runs before and after every vote.
     fn of(held: &Held) -> Self {
         Self {
             generation: held.generation(),

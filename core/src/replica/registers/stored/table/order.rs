@@ -50,11 +50,7 @@ impl Order {
         }
         let mut keys = with_keys(group, &id_of);
         let middle = keys.len() / 2;
-        if cfg!(target_family = "wasm") {
-            sort_by(&mut keys, by_key); // Less code.
-        } else {
-            keys.select_nth_unstable_by(middle, by_key);
-        }
+        keys.select_nth_unstable_by(middle, by_key);
         let mut lower = Vec::with_capacity(GROUP);
         group.clear();
         for (at, (_, slot)) in keys.iter().enumerate() {

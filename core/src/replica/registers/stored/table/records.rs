@@ -134,7 +134,7 @@ pub(crate) struct Records {
 impl Records {
     pub(super) fn new(seats: u8) -> Self {
         let (slots, index, order, changes) =
-            (Slab::new(), Index::new(), Order::default(), Changes::default());
+            (Slab::new(), Index::new(0), Order::default(), Changes::default());
         Self {
             slots,
             index,
@@ -151,6 +151,12 @@ impl Records {
             key_sessions: Marks::default(),
             cuts: Vec::new(),
         }
+    }
+
+    /// Seeds the hash of the keys. Call this before adding any.
+    pub(crate) fn seed_index(&mut self, entropy: u64) {
+        debug_assert!(self.slots().next().is_none(), "the new index would lack the existing keys");
+        self.index = Index::new(entropy);
     }
 
     /// Adds a row from disk. Its change is not listed until [`sort_changes`](Self::sort_changes).
