@@ -82,7 +82,6 @@ pub mod paxos;
 mod random;
 pub mod recipes;
 pub mod replica;
-#[cfg(feature = "rooms")]
 #[doc(hidden)]
 pub mod room;
 mod rules;

@@ -52,7 +52,6 @@ mod peers;
 mod policy;
 mod reconfig;
 mod registers;
-#[cfg(feature = "rooms")]
 mod room;
 mod runtime;
 mod time;
@@ -120,9 +119,7 @@ pub struct Replica {
     status: Published,
     quotas: Quotas,
     rest: Rest,
-    #[cfg(feature = "rooms")]
     notices: room::Notices,
-    #[cfg(feature = "rooms")]
     freshness: room::Freshness,
     /// Why the node has stopped, or `None` while it runs.
     stopped: Option<Error>,
@@ -229,9 +226,7 @@ impl Replica {
             status: Published::default(),
             quotas: Quotas::default(),
             rest: Rest::default(),
-            #[cfg(feature = "rooms")]
             notices: room::Notices::default(),
-            #[cfg(feature = "rooms")]
             freshness: room::Freshness::default(),
             stopped: None,
             cx,

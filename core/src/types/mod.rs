@@ -22,7 +22,6 @@ mod roster;
 mod saved;
 mod session;
 mod status;
-#[cfg(feature = "rooms")]
 mod store_status;
 mod ttl;
 mod upgrade;
@@ -56,9 +55,7 @@ pub(crate) use roster::{Founding, RetiringRoster, home_of};
 pub use saved::SavedKey;
 pub use session::{Grant, Loss, SessionState};
 pub use status::{SeatState, SeatStatus, Status, Usage};
-#[cfg(feature = "rooms")]
 pub use store_status::Gathered;
-#[cfg(feature = "rooms")]
 pub(crate) use store_status::StoreStatus;
 pub use ttl::SessionInfo;
 pub(crate) use ttl::{INTENT_BUCKET, INTENT_PREFIX, TTLS};

@@ -31,7 +31,6 @@ impl Replica {
 
     /// A call of this node's own handle.
     pub(super) fn handle_call(&mut self, call: CallId, op: Op, timeout: Option<Duration>) {
-        #[cfg(feature = "rooms")]
         if let Op::StoreStatus { within, is_recovering } = op {
             return self.room_handler().report_store_status(call, within, is_recovering);
         }

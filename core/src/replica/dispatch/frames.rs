@@ -170,8 +170,7 @@ impl Replica {
                     SeatAddresses { claim, revision, addresses },
                 );
             }
-            #[cfg(feature = "rooms")]
-            Message::Request { op: crate::wire::Op::LeaveNotice {}, .. } => {
+            Message::Request { op: crate::wire::Op::LeaveNotice {}, .. } if self.peers.is_in_room => {
                 self.room_handler().record_notice(link)
             }
             Message::Request { number, op, patience } => {
@@ -189,10 +188,7 @@ impl Replica {
                 self.handle_part(link, PartHeader { of, length, at }, &bytes)
             }
             Message::Copying {} => self.handle_catching_up(link),
-            #[cfg(feature = "rooms")]
             Message::CopyAge { age } => self.room_handler().record_copy_age(link, age),
-            #[cfg(not(feature = "rooms"))]
-            Message::CopyAge { .. } => {}
             outside!(peer) => misrouted(),
         }
     }
@@ -233,7 +229,7 @@ impl Replica {
         let held = self.peers.held_seat(self.cx.rules, &self.membership, link);
         // When a room's only seat moves, its previous holder is the only source of decisions.
         let is_decision = || matches!(message, Message::Chosen { .. } | Message::Stale { .. });
-        let may_inherit = cfg!(feature = "rooms") && self.cx.rules.learn_from_predecessor();
+        let may_inherit = self.cx.rules.learn_from_predecessor();
         if held.is_some() && (held != self.cx.me.seat || may_inherit && is_decision()) {
             return held;
         }
@@ -246,7 +242,6 @@ impl Replica {
             None => held,
         };
         let needs_no_seat = match message {
-            #[cfg(feature = "rooms")]
             _ if self.freshness.is_gathered(&self.catch_up, link, message) => true,
             Message::Chosen { .. } => id.is_some_and(Bootstrap::decides_seats),
             _ => message.source() == Source::Store,
@@ -263,7 +258,6 @@ impl Replica {
             && self.peers.held_seat(cx.rules, membership, link).is_some()
             && !bootstrap::is_far_behind(membership, peer)
         {
-            #[cfg(feature = "rooms")]
             if !self.peers.abstains(link) {
                 self.catch_up.record_voter(cx, &mut self.store, claim.store, learned);
             }

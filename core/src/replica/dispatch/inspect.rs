@@ -60,10 +60,8 @@ impl Replica {
             // Models have no watches, and observers are modelled separately.
             watches: _,
             remote: _,
-            #[cfg(feature = "rooms")]
-                notices: _,
-            #[cfg(feature = "rooms")]
-                freshness: _,
+            notices: _,
+            freshness: _,
         } = self;
         let Context {
             outbox,

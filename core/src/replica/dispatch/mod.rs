@@ -151,7 +151,6 @@ impl Replica {
         self.deliver_to_self(to_self);
     }
 
-    #[cfg(feature = "rooms")]
     fn room_handler(&mut self) -> super::room::RoomHandler<'_> {
         let Self { cx, freshness, notices, peers, membership, store, catch_up, registers, .. } = self;
         super::room::RoomHandler { cx, freshness, notices, peers, membership, store, catch_up, registers }

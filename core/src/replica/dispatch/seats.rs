@@ -183,7 +183,6 @@ impl Replica {
 
     /// The messages by which a store obtains or checks what another has.
     fn handle_transfer(&mut self, from: Sender, link: LinkId, message: &mut Message) {
-        #[cfg(feature = "rooms")]
         if let Message::Pull { .. } = message {
             self.room_handler().send_copy_age(link);
         }

@@ -222,7 +222,6 @@ impl StateTransfer {
         }
         // Each holder in the previous roster counts, even if it never started to vote under it. Otherwise two
         // reconfigurations in a row could leave no sealed quorum, and no seat would ever vote again.
-        #[cfg(feature = "rooms")]
         let own = if cx.rules.moved_stores_count() { as_held_in(previous, own) } else { own };
         let stores = known.into_iter().map(|(claim, _)| claim).chain([&own]);
         let sealed: Seats = stores.filter(|claim| holds(previous, claim)).map(|claim| claim.seat).collect();
@@ -231,7 +230,6 @@ impl StateTransfer {
 }
 
 /// A store that has moved to another seat counts once, for the seat in which it voted.
-#[cfg(feature = "rooms")]
 fn as_held_in(roster: &Roster, claim: Claim) -> Claim {
     let mut seats = crate::types::Seat::all(roster.cluster_size);
     Claim {
@@ -376,7 +374,6 @@ mod tests {
     }
 
     #[test]
-    #[cfg(feature = "rooms")]
     fn a_store_that_has_moved_counts_itself_once() {
         assert_eq!(may_vote_in(sealed(true), Rules::default(), true), [false, true]);
         assert_eq!(may_vote_in(sealed(true), Rules::default(), false), [false, false]);

@@ -46,6 +46,22 @@ fn a_cluster_grows_and_shrinks() {
 }
 
 #[test]
+fn only_a_room_moves_a_store_to_its_last_seat() {
+    for is_room in [false, true] {
+        let mut world = World::new();
+        for seat in (1..=3).filter(|_| is_room) {
+            world.call(seat, Op::StoreStatus { within: 0, is_recovering: false }, None);
+        }
+        let mut next = NextRoster::resized(&world.status(2), 1);
+        let (first, moved) = (next.seats[0].clone(), world.holder(2, 2));
+        next.seats[0].store = moved;
+        next.removed.insert(0, first);
+        next.removed.retain(|of| of.store != moved);
+        assert_eq!(world.change_roster(2, &next), is_room);
+    }
+}
+
+#[test]
 fn a_store_that_was_given_a_seat_gets_no_second_one() {
     let mut world = of_five();
     let lost = world.holder(1, 5);

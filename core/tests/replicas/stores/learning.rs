@@ -63,7 +63,6 @@ fn a_get_asks_each_other_seat_once_and_nobody_for_what_is_learned() {
 }
 
 #[test]
-#[cfg(feature = "rooms")]
 fn a_standby_in_a_room_learns_a_decision_at_once_unless_its_link_lags() {
     let is_copied = |is_room, lags, bytes| {
         let (mut world, id) = (World::new(), key_at(1));

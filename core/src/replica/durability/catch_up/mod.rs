@@ -42,7 +42,6 @@ pub(crate) struct CatchUp {
     loaded_at: u64,
     loaded_until: Duration,
     /// Until this store has a copy: for each voter, a change number by which it had all of the cluster's data.
-    #[cfg(feature = "rooms")]
     complete_at: Map<StoreId, u64>,
 }
 
@@ -242,14 +241,12 @@ impl CatchUp {
             if self.caught_up.insert(pull.store, pull.upto).is_none() {
                 cx.emit(Event::CaughtUp(link));
             }
-            #[cfg(feature = "rooms")]
             self.check_copy(cx.now, store);
             self.pulls.remove(&link);
         }
     }
 }
 
-#[cfg(feature = "rooms")]
 impl CatchUp {
     /// Records the ping of a seat that votes. Any other may itself have only a part of the data.
     pub(crate) fn record_voter(&mut self, cx: &Context, store: &mut Store, voter: StoreId, learned: u64) {

@@ -46,7 +46,6 @@ fn a_page_counts_as_seen_once_all_its_registers_are_known() {
 }
 
 #[test]
-#[cfg(feature = "rooms")]
 fn a_copy_is_complete_only_at_a_number_that_a_voter_has_reported() {
     let (mut cx, mut catch_up) = (Context::for_tests(), CatchUp::default());
     let (mut store, registers) =

@@ -41,11 +41,9 @@ const SESSION_LEASE: u8 = 0x84;
 const INDEX_STREAM: u64 = 3;
 
 /// The mark of a complete copy of unknown age. A higher one is the time at which the copy was current.
-#[cfg(feature = "rooms")]
 const UNDATED_COPY: u64 = 1;
 
 /// How often that time is written, in milliseconds. An idle room has no other writes.
-#[cfg(feature = "rooms")]
 const DATE_EVERY: u64 = 60_000;
 
 /// The store's identity: the record under the key `"meta"`.
@@ -273,13 +271,11 @@ impl Store {
     }
 
     /// Whether this store has had all of the cluster's data at some time. Only a spare starts without it.
-    #[cfg(feature = "rooms")]
     pub(crate) fn has_copy(&self) -> bool {
         self.meta.cluster_size > 0 || self.voted_in > Epoch(0) || self.seen(self.meta.store) > 0
     }
 
     /// Marks a spare's first complete catch-up as progress with its own store, which older releases ignore.
-    #[cfg(feature = "rooms")]
     pub(crate) fn record_copy(&mut self, now: Duration) {
         if !self.has_copy() {
             self.see(now, self.meta.store, UNDATED_COPY);
@@ -288,13 +284,11 @@ impl Store {
     }
 
     /// A time at which this store's copy was current, in milliseconds since 1970.
-    #[cfg(feature = "rooms")]
     pub(crate) fn current_at(&self) -> Option<u64> {
         Some(self.seen(self.meta.store)).filter(|mark| *mark > UNDATED_COPY)
     }
 
     /// Sets [`current_at`](Self::current_at), unless that is recent. The store must have a copy.
-    #[cfg(feature = "rooms")]
     pub(crate) fn record_current(&mut self, now: Duration, unix_ms: u64) {
         debug_assert!(self.has_copy(), "the date would mark an incomplete copy as complete");
         if unix_ms.abs_diff(self.seen(self.meta.store)) >= DATE_EVERY {

@@ -18,7 +18,7 @@ pub(crate) struct Standbys(pub(crate) Vec<LinkId>);
 impl Standbys {
     /// `decided` is the message that tells the voters that `entry` is chosen.
     pub(super) fn notify(&self, cx: &mut Context, decided: &Message, entry: &Entry) {
-        if !cfg!(feature = "rooms") || self.0.is_empty() {
+        if self.0.is_empty() {
             return;
         }
         let links = self.0.iter().copied().filter(|link| notifies_standby(cx, *link)).gather();
