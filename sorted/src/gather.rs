@@ -43,3 +43,14 @@ fn one_by_one<T>(from: impl Iterator<Item = T>) -> Vec<T> {
     }
     items
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn one_by_one_equals_collect() {
+        for length in 0..100 {
+            let items = (0..length).filter(|n| n % 3 != 0);
+            assert_eq!(super::one_by_one(items.clone()), items.collect::<Vec<_>>());
+        }
+    }
+}

@@ -1,6 +1,7 @@
 //! Watching many keys.
 // See `docs/internals/protocol.md#prefix-watches`.
 
+use std::collections::BTreeMap;
 use std::mem::take;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -10,7 +11,7 @@ use futures::{Stream, StreamExt, stream};
 use super::key::Items;
 use crate::api::call::{Call, Caller, bucket_method, library_method, unexpected};
 use crate::api::found::{Found, State};
-use crate::sorted::{Gather, Map};
+use crate::sorted::Gather;
 use crate::types::{Bucket, Error, Key, KeyId};
 use crate::wire::{Change, Cursor, Op, Outcome, Version};
 
@@ -101,7 +102,7 @@ impl WatchPrefix {
             after,
             page: Vec::new().into_iter(),
             more: true,
-            known: Map::new(),
+            known: BTreeMap::new(),
             forget_at: FORGET_AFTER,
             list: 0,
             is_listing: false,
@@ -138,7 +139,7 @@ struct Following {
     page: std::vec::IntoIter<Change>,
     more: bool,
     /// All keys with values, and some vacant ones. Filters out duplicate and stale states.
-    known: Map<Key, Reported>,
+    known: BTreeMap<Key, Reported>,
     /// The size of `known` at which its vacant keys are forgotten.
     forget_at: usize,
     /// The number of full listings started. `is_listing` is set while the latest is in progress.

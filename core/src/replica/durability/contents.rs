@@ -1,6 +1,7 @@
 //! Reading stores that no node has open, for tools, backups and recovery from a lost quorum, and creating a store from
 //! saved keys.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use crate::random::Random;
 use crate::replica::peers::Membership;
 use crate::replica::registers::{Row, rosters};
 use crate::rules::Rules;
-use crate::sorted::{Gather, Map, Set};
+use crate::sorted::Gather;
 use crate::storage::{Loaded, Record};
 use crate::types::{
     Bootstrap, ClusterId, Ended, Entry, Epoch, Error, Generation, KeyId, LOCKS, Lease, NextRoster, NodeId,
@@ -51,7 +52,7 @@ pub struct Contents {
     pub roster: Roster,
     /// The stores that were read.
     pub stores: Vec<StoreId>,
-    rows: Map<KeyId, Acceptor>,
+    rows: BTreeMap<KeyId, Acceptor>,
     /// The highest floor under which any of these stores has voted.
     floor: Generation,
 }
@@ -144,7 +145,8 @@ impl Contents {
 
     /// Returns the keys in listing order, each with its last accepted or learned entry unless that has ended.
     pub fn keys(&self) -> impl Iterator<Item = SavedKey> {
-        let erased: Set<Lease> = self.rows.values().filter_map(|row| latest(row)?.erased_lease()).collect();
+        let erased: BTreeSet<Lease> =
+            self.rows.values().filter_map(|row| latest(row)?.erased_lease()).collect();
         self.rows.iter().filter_map(move |(id, acceptor)| {
             if *id == SavedKey::floor_id() {
                 // The store may have learned a floor without having voted under it yet.

@@ -5,6 +5,7 @@
 //! lazily. A timer is valid for one revision of its session's state.
 // See `docs/internals/protocol.md#ttl-sessions`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use crate::replica::registers::{KEYS_PER_BATCH, Records};
 use crate::replica::runtime::{Context, Identity, Page};
 use crate::rules::Rules;
 use crate::settings::{Settings, millis};
-use crate::sorted::{Gather, Map, Set};
+use crate::sorted::Gather;
 use crate::storage::Record;
 use crate::types::{Lease, SessionId};
 use crate::wire::{Message, TtlTimer};
@@ -42,11 +43,11 @@ pub(crate) struct TtlTimers {
     counted: Duration,
     /// The reading at the last save.
     saved_at: u64,
-    due: Map<SessionId, Due>,
+    due: BTreeMap<SessionId, Due>,
     /// The same sessions by [`Due::at`].
-    queue: Set<(u64, Lease)>,
+    queue: BTreeSet<(u64, Lease)>,
     /// The sessions whose record has to be written or removed.
-    dirty: Set<Lease>,
+    dirty: BTreeSet<Lease>,
 }
 
 /// The timer of one session.

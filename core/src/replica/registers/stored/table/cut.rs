@@ -4,8 +4,10 @@
 //! reader has passed them. New keys cost nothing.
 // See `docs/internals/protocol.md#backups`.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::held::Held;
-use crate::sorted::{Map, Set};
+use crate::sorted::Set;
 use crate::types::{Bucket, Entry, Generation, Key, KeyId, Lease, SavedKey};
 
 /// An estimate of the memory of a kept key, in bytes, without its name and value.
@@ -26,10 +28,10 @@ pub(crate) struct Cut {
     /// The leases that tombstones were about to end.
     erased: Set<Lease>,
     /// The leases that were in force, and may have ended since.
-    ended_later: Set<Lease>,
+    ended_later: BTreeSet<Lease>,
     /// The reader has all keys up to this one.
     position: KeyId,
-    kept: Map<KeyId, State>,
+    kept: BTreeMap<KeyId, State>,
 }
 
 fn state_of(held: &Held) -> State {
@@ -42,7 +44,7 @@ fn size(id: &KeyId, (_, entry): &State) -> usize {
 
 impl Cut {
     pub(crate) fn new(number: u64, change: u64, floor: Generation, erased: Set<Lease>) -> Self {
-        let (ended_later, position, kept) = (Set::new(), Self::start(), Map::new());
+        let (ended_later, position, kept) = (BTreeSet::new(), Self::start(), BTreeMap::new());
         Self { number, bytes: 0, change, floor, erased, ended_later, position, kept }
     }
 

@@ -1,11 +1,12 @@
 //! The keys attached to each lease, and the leases that the failure detector must monitor.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use super::order::Order;
 use super::records::Records;
 use crate::replica::runtime::Slot;
-use crate::sorted::{Gather, Map, Set};
+use crate::sorted::{Gather, Map};
 use crate::types::{Incarnation, KeyId, Lease, SessionId};
 
 /// A session with this many keys also has them in listing order.
@@ -14,16 +15,16 @@ const ORDER_FROM: usize = 512;
 #[derive(Clone, Default)]
 pub(crate) struct Leases {
     /// For each lease, the keys whose accepted or learned entry names it. No set is empty.
-    attached: Map<Lease, Set<Slot>>,
+    attached: BTreeMap<Lease, BTreeSet<Slot>>,
     /// Moved from `attached`: the keys of ended leases that still need a change in the journal. No set is empty.
-    deferred: Map<Lease, Set<Slot>>,
+    deferred: BTreeMap<Lease, BTreeSet<Slot>>,
     /// The sessions in `attached` that are not known to have ended, by owner: first those without a TTL, then
     /// those with one, whose owners need not be linked and can be as many as the keys.
-    sessions: [Map<Incarnation, Set<Lease>>; 2],
+    sessions: [BTreeMap<Incarnation, BTreeSet<Lease>>; 2],
     /// The keys in `attached` again, for the sessions that have reached [`ORDER_FROM`].
     ordered: Map<Lease, Order>,
     /// The deadlines in `attached` that are not known to have ended, by Unix time in milliseconds.
-    deadlines: Set<(u64, Lease)>,
+    deadlines: BTreeSet<(u64, Lease)>,
 }
 
 /// An owner's index in [`Leases::sessions`].
@@ -82,7 +83,7 @@ impl Leases {
         }
     }
 
-    fn take_keys(&mut self, lease: &Lease) -> Set<Slot> {
+    fn take_keys(&mut self, lease: &Lease) -> BTreeSet<Slot> {
         self.ordered.remove(lease);
         self.attached.remove(lease).unwrap_or_default()
     }
@@ -168,7 +169,7 @@ impl Leases {
     }
 
     pub(crate) fn owners(&self, includes_ttl: bool) -> impl Iterator<Item = &Incarnation> {
-        self.sessions[..=usize::from(includes_ttl)].iter().flat_map(Map::keys)
+        self.sessions[..=usize::from(includes_ttl)].iter().flat_map(BTreeMap::keys)
     }
 
     pub(crate) fn has_ttl_sessions(&self) -> bool {
