@@ -10,7 +10,7 @@ import { EXEMPT } from "./exempt.js";
 
 const SOURCE_DIRECTORIES = ["bench/js", "web/js", "web/www"];
 /** Only these may use the modules and globals of Node. */
-const FOR_NODE = /^(web\/js\/node|bench\/js\/instances)[./]/;
+const FOR_NODE = /^(web\/js\/node|bench\/js\/(instances|quota))[./]/;
 const OPTIONS = [
   ["--allowJs", "--checkJs", "--strict", "--noUncheckedIndexedAccess", "--noEmit", "--pretty", "false"],
   ["--target", "es2023", "--module", "esnext", "--moduleResolution", "bundler"],
