@@ -60,9 +60,11 @@ impl Modules {
                 let flat = file_name.clone().unwrap_or_else(|| format!("{child}.rs"));
                 let (flat, nested) = (inner.join(flat), inner.join(child).join("mod.rs"));
                 let file = if read(&flat).is_some() { flat } else { nested };
+                // The children of a file that `#[path]` names are beside it.
+                let beside = file_name.as_ref().and(file.parent()).map(FilePath::to_owned);
                 self.read_file(
                     &file,
-                    &inner.join(child),
+                    &beside.unwrap_or_else(|| inner.join(child)),
                     &[&name[..], std::slice::from_ref(child)].concat(),
                     read,
                 )?;
