@@ -57,7 +57,7 @@
 //! | `deprecated` | Aliases for names from earlier releases; any module may re-export its own |
 //! | `instance` | How instances with identical settings create a cluster, and share its seats |
 //! | [`recipes`] | Locks, elections, barriers and unique names |
-//! | `room` | Which devices of a room hold its seats (feature `rooms`) |
+//! | `room` | Which devices of a room hold its seats |
 //! | `api` | The [`Cluster`] handle and its calls |
 //! | `driver` | The future that connects the replica to I/O and performs group commit |
 //! | [`replica`] | One node's state machine, without I/O |

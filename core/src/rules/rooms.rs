@@ -1,4 +1,4 @@
-//! The rules that let a room's seats move. They apply only with the feature `rooms`.
+//! The rules that let a room's seats move.
 
 super::group::group! { $ rooms:
     /// A roster of one seat may name a store that holds another seat.
