@@ -6,8 +6,10 @@ use wasm_bindgen_cli_support::Bindgen;
 
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [module, directory, name] = &arguments[..] else {
-        bail!("usage: paxoskv-bindgen MODULE DIRECTORY NAME");
+    let (module, directory, name, keeps_names) = match &arguments[..] {
+        [module, directory, name] => (module, directory, name, false),
+        [module, directory, name, option] if option == "--keep-names" => (module, directory, name, true),
+        _ => bail!("usage: paxoskv-bindgen MODULE DIRECTORY NAME [--keep-names]"),
     };
     Bindgen::new()
         .web(true)?
@@ -15,8 +17,7 @@ fn main() -> Result<()> {
         .out_name(name)
         .typescript(true)
         .omit_default_module_path(false)
-        // With the names of functions, the download would be half as large again.
-        .remove_name_section(true)
+        .remove_name_section(!keeps_names)
         .remove_producers_section(true)
         .generate(directory)
 }

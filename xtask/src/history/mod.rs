@@ -112,7 +112,7 @@ fn package_from(source: &Path, package: &Path, entry: &str) -> Result<(), String
     let unoptimised =
         ["core", "web"].map(|name| format!("--config=profile.web.package.paxoskv-{name}.opt-level=0"));
     let arguments = ["--no-default-features", "--features", entry, &unoptimised[0], &unoptimised[1]];
-    package::compile_in(source, &arguments, &[], &made)?;
+    package::bind(&package::compile_in(source, &arguments, &[])?, &made, "paxoskv")?;
     package::copy_all(&source.join("web/js"), package)?;
     package::lay_out_glue(&made, &package.join(entry))
 }

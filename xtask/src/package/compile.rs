@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use super::wasm_opt;
 use crate::run::{cargo_command, command, run, target};
 use crate::tools::installed;
 use crate::tools::setup::WASM;
@@ -21,18 +22,13 @@ const SMALL_CODE: &[&str] = &[
     "-inline-max-stacksize=128",
 ];
 
-/// Compiles `paxoskv-web` in a copy of the project, and writes the bindings to `made`. All releases use one target
-/// directory and the same flags, so they share their dependencies.
-pub(crate) fn compile_in(
-    source: &Path,
-    arguments: &[&str],
-    rustc: &[&str],
-    made: &Path,
-) -> Result<(), String> {
+/// Compiles `paxoskv-web` in a copy of the project, and returns the module. All releases use one target directory and
+/// the same flags, so they share their dependencies.
+pub(crate) fn compile_in(source: &Path, arguments: &[&str], rustc: &[&str]) -> Result<PathBuf, String> {
     // The package installs no subscriber, and formatting logs would be a good part of the download.
     let features = ["--features", "tracing/max_level_off"];
     run(cargo_rustc("paxoskv-web").current_dir(source).args(arguments).args(features).arg("--").args(rustc))?;
-    bind(&target().join(WASM).join("web/paxoskv_web.wasm"), made, "paxoskv")
+    Ok(target().join(WASM).join("web/paxoskv_web.wasm"))
 }
 
 /// Builds the demo page's QR encoder.
@@ -66,9 +62,16 @@ fn shorter_paths() -> Vec<String> {
     registries.map(|registry| format!("--remap-path-prefix={}=", registry.path().display())).collect()
 }
 
-/// Writes `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm` to a directory.
+/// Writes `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm` to a directory. The names of functions are removed, because they
+/// would make the download half as large again.
 pub(crate) fn bind(module: &Path, directory: &Path, name: &str) -> Result<(), String> {
     run(command(bindgen()?).args([module, directory]).arg(name))
+}
+
+/// Like [`bind`], but `wasm-opt` shrinks the module. It needs the names of functions, and removes them itself.
+pub(super) fn bind_and_shrink(module: &Path, directory: &Path, name: &str) -> Result<(), String> {
+    run(command(bindgen()?).args([module, directory]).args([name, "--keep-names"]))?;
+    wasm_opt::shrink(&directory.join(format!("{name}_bg.wasm")))
 }
 
 /// Builds the generator of bindings. It has its own target directory, so that it waits for no other build.

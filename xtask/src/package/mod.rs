@@ -51,13 +51,10 @@ impl Build {
         let flags: &[&str] = if ["", "ws"].contains(&self.folder) { &[workerd::SMALL_STACK] } else { &[] };
         let features = ["--locked", "--no-default-features", "--features=_npm", "--features", self.features];
         // Linking uses one core, which leaves another for the generator of the bindings.
-        let (compiled, generator) =
-            both(|| compile_in(root(), &features, flags, &self.made()), compile::bindgen);
-        generator.and(compiled)?;
-        if self.budget.is_some() && wasm_opt::is_available() {
-            wasm_opt::shrink(&self.made().join("paxoskv_bg.wasm"))?;
-        }
-        Ok(())
+        let (module, generator) = both(|| compile_in(root(), &features, flags), compile::bindgen);
+        let is_shrunk = self.budget.is_some() && wasm_opt::is_available();
+        let bind = if is_shrunk { compile::bind_and_shrink } else { bind };
+        bind(&generator.and(module)?, &self.made(), "paxoskv")
     }
 }
 

@@ -18,7 +18,8 @@ const OPTIONS: &[&str] = &[
     "--skip-pass=local-cse",
     "--skip-pass=merge-similar-functions",
     "--one-caller-inline-max-function-size=30",
-    "--reorder-functions",
+    // Similar functions become neighbours, and gzip finds repeats only within 32 KiB.
+    "--reorder-functions-by-name",
     "--strip-debug",
     "--strip-target-features",
 ];
