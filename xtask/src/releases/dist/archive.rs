@@ -9,17 +9,8 @@ use crate::run::{cargo, command, host, output, root, run, target};
 use crate::tools::setup;
 use crate::tools::{MUSL_GCC, READELF};
 
-/// The size limit of the Linux binary, in bytes.
-const LARGEST: u64 = 26_000_000;
-
-/// These make the Linux binary smaller.
-const LINUX_FLAGS: &[&str] = &[
-    // Generic functions often compile to the same code, which GNU ld cannot merge. This linker comes with Rust.
-    "-Clinker=rust-lld",
-    "-Clink-arg=--icf=all",
-    // The static binary applies its own relocations, so it needs no support from the system.
-    "-Clink-arg=-zpack-relative-relocs",
-];
+/// The budget of the Linux binary, in bytes.
+const BUDGET: u64 = 26_000_000;
 
 /// Shells, and the file names that they look for.
 const COMPLETIONS: [(&str, &str); 5] = [
@@ -32,9 +23,7 @@ const COMPLETIONS: [(&str, &str); 5] = [
 
 pub(super) fn build(directory: &Path) -> Result<(), String> {
     let triple = install_target()?;
-    let build = ["rustc", "--locked", "--release", "-p", "paxoskv", "--bin", "paxoskv", "--target", &triple];
-    let flags = if cfg!(target_os = "linux") { LINUX_FLAGS } else { &[] };
-    cargo(&[&build[..], &["--"], flags].concat())?;
+    cargo(&["build", "--locked", "--release", "-p", "paxoskv", "--bin", "paxoskv", "--target", &triple])?;
 
     let (staging, name) = (target().join("archive"), format!("paxoskv-{VERSION}-{triple}"));
     empty_directory(&staging)?;
@@ -89,7 +78,7 @@ fn check_linux(binary: &Path) -> Result<(), String> {
         return Err(format!("{} is not static", binary.display()));
     }
     let bytes = binary.metadata().map_err(failed(binary))?.len();
-    let size = format!("{} has {bytes} bytes; {LARGEST} are allowed", binary.display());
+    let size = format!("{} has {bytes} bytes; the budget is {BUDGET}", binary.display());
     println!("{size}");
-    if bytes > LARGEST { Err(size) } else { Ok(()) }
+    if bytes > BUDGET { Err(size) } else { Ok(()) }
 }
