@@ -21,38 +21,38 @@ use serde_json::Value as Json;
 use tokio::net::TcpStream;
 use tokio::runtime::{Builder, Runtime};
 
-/// What a server has answered.
+/// An HTTP response.
 #[derive(Debug)]
 pub struct Answer {
-    /// Its status.
+    /// The status code.
     pub status: u16,
-    /// Its headers.
+    /// The response headers.
     pub headers: HeaderMap,
-    /// Its body.
+    /// The body. It is empty in [`Streaming::head`].
     pub body: Vec<u8>,
 }
 
 impl Answer {
-    /// The body as JSON.
+    /// Parses the body as JSON.
     ///
     /// # Panics
     ///
-    /// If it is none.
+    /// If the body is not valid JSON.
     pub fn json(&self) -> Json {
         serde_json::from_slice(&self.body).unwrap_or_else(|e| panic!("{e}: {self:?}"))
     }
 
-    /// The answer, whose status has to be this.
+    /// Asserts the status code.
     ///
     /// # Panics
     ///
-    /// If it is another one.
+    /// If the response has another status. The message shows the body.
     pub fn is(self, status: u16) -> Self {
         assert_eq!(self.status, status, "{}", String::from_utf8_lossy(&self.body));
         self
     }
 
-    /// A header.
+    /// The first value of a header.
     #[must_use]
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).map(|value| str::from_utf8(value.as_bytes()).unwrap())

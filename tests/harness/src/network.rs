@@ -1,7 +1,7 @@
-//! Machines that are none: network namespaces, joined by bridges, with cables that can be pulled.
+//! Simulates machines and networks with network namespaces, veth pairs and bridges.
 //!
-//! This needs root and the commands `ip` and `nft` (Debian: iproute2, nftables). Where they are missing, tests fail and
-//! say so.
+//! This needs root and the commands `ip` and `nft` (Debian: iproute2, nftables). Without them, tests fail with a
+//! message that names what is missing.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use std::process::Command;
@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::processes::Process;
 
-/// Several bridges, and machines that are plugged into them. All of it goes when this is dropped.
+/// Bridges and the machines that are attached to them. Dropping it deletes their namespaces.
 pub struct Network {
     name: String,
     bridges: u8,
@@ -25,7 +25,7 @@ pub enum Mapping {
     RandomPorts,
 }
 
-/// What a router does that hides those behind it: what comes from outside unasked gets no answer at all.
+/// The nftables rules of a NAT router, which silently drops unsolicited inbound packets.
 const HIDING: &str = "
     table ip hiding {
         chain out { type nat hook postrouting priority 100; oifname OUTER masquerade FLAGS; }
@@ -36,13 +36,13 @@ const HIDING: &str = "
         chain in { type filter hook input priority 0; iifname OUTER ct state new,invalid drop; }
     }";
 
-/// The rules of a machine at which nothing comes in but from itself.
+/// The nftables rules that drop all inbound IPv4 packets, except on loopback.
 const DEAF: &str = "
     table ip deaf {
         chain in { type filter hook input priority 0; iifname != lo drop; }
     }";
 
-/// Runs `ip`, which must do it.
+/// Runs `ip` with space-separated arguments, and panics if it fails.
 #[track_caller]
 fn ip(words: &str) {
     run(&words.split(' ').collect::<Vec<_>>());
@@ -63,7 +63,7 @@ fn run(words: &[&str]) {
 }
 
 impl Network {
-    /// So many bridges, with nothing plugged in.
+    /// Creates a network with this many bridges, numbered from 1, and no machines.
     #[track_caller]
     pub fn new(bridges: u8) -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(1);
@@ -91,8 +91,8 @@ impl Network {
         format!("{}-hub", self.name)
     }
 
-    /// A machine, and its namespace: its number is from 1 on. Plugged into bridge b, its address there is
-    /// `10.77.b.number`; it knows no way to anywhere else.
+    /// Adds a machine in its own namespace, and returns its number, counting from 1. Its address on bridge B is
+    /// `10.77.B.NUMBER`. It has no default route.
     #[track_caller]
     pub fn machine(&mut self, bridges: &[u8]) -> u8 {
         let number = u8::try_from(self.machines.len() + 1).unwrap();
@@ -111,7 +111,7 @@ impl Network {
         number
     }
 
-    /// A router between two bridges: it lets machines of the inner one out under its own address, and nobody in.
+    /// Adds a NAT router between two bridges, and returns its machine number. It forwards outbound connections only.
     #[track_caller]
     pub fn router(&mut self, outer: u8, inner: u8) -> u8 {
         self.router_with(outer, inner, Mapping::KeepsPorts)
@@ -159,7 +159,7 @@ impl Network {
         String::from_utf8_lossy(&output.stdout).into_owned()
     }
 
-    /// A machine's way to everywhere else is through a router on this bridge.
+    /// Sets a machine's default route to `router` on `bridge`.
     #[track_caller]
     pub fn route(&self, machine: u8, bridge: u8, router: u8) {
         let machine = &self.machines[usize::from(machine) - 1];
@@ -173,26 +173,26 @@ impl Network {
         ip(&format!("netns exec {machine} sysctl -q -e net.ipv6.conf.all.disable_ipv6=1"));
     }
 
-    /// Pulls a machine's cable out of a bridge. No process is notified.
+    /// Takes down a machine's link to a bridge, like an unplugged cable. Its sockets are not closed.
     #[track_caller]
     pub fn pull(&self, machine: u8, bridge: u8) {
         ip(&format!("-n {} link set {} down", self.hub(), plug(bridge, machine)));
     }
 
-    /// Plugs it in again.
+    /// Undoes [`pull`](Self::pull).
     #[track_caller]
     pub fn plug(&self, machine: u8, bridge: u8) {
         ip(&format!("-n {} link set {} up", self.hub(), plug(bridge, machine)));
     }
 
-    /// From now on nothing comes in at a machine, while what it sends goes out.
+    /// Creates a one-way partition: the machine still sends, but receives no IPv4 packets from others.
     #[track_caller]
     pub fn cut_incoming(&self, machine: u8) {
         let machine = &self.machines[usize::from(machine) - 1];
         run(&["netns", "exec", machine, "nft", DEAF]);
     }
 
-    /// Frames of others come in again.
+    /// Undoes [`cut_incoming`](Self::cut_incoming).
     #[track_caller]
     pub fn restore_incoming(&self, machine: u8) {
         let machine = &self.machines[usize::from(machine) - 1];
@@ -226,7 +226,7 @@ impl Network {
         ip(&format!("netns exec {} nft delete table bridge block{machine}", self.hub()));
     }
 
-    /// From now on a machine's cable into a bridge carries so many kilobits a second, in each direction.
+    /// Limits a machine's link to a bridge to `kilobits` per second in each direction.
     #[track_caller]
     pub fn throttle(&self, machine: u8, bridge: u8, kilobits: u32) {
         let (hub, name) = (self.hub(), &self.machines[usize::from(machine) - 1]);
@@ -251,13 +251,13 @@ impl Network {
         run(&["netns", "exec", &self.machines[usize::from(machine) - 1], "nft", &rules]);
     }
 
-    /// The command with which a program is started on a machine.
+    /// The wrapper command that runs its arguments in a machine's namespace.
     pub fn on(&self, machine: u8) -> Vec<String> {
         let name = &self.machines[usize::from(machine) - 1];
         ["ip", "netns", "exec", name].map(str::to_owned).to_vec()
     }
 
-    /// Starts the program on a machine.
+    /// Starts the binary on a machine.
     pub fn start(&self, machine: u8, arguments: &[impl AsRef<str>]) -> Process {
         Process::start_by(&self.on(machine), arguments, b"")
     }
@@ -270,7 +270,7 @@ fn plug(bridge: u8, machine: u8) -> String {
 impl Drop for Network {
     fn drop(&mut self) {
         for machine in self.machines.iter().chain([&self.hub()]) {
-            // What runs there is ended by its own owner.
+            // Processes in the namespace are killed by their own handles.
             Command::new("ip").args(["netns", "delete", machine]).output().ok();
         }
     }

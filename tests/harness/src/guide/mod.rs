@@ -13,7 +13,7 @@ pub use page::{folder, scripts};
 use page::{Step, read};
 use terminal::Terminal;
 
-/// Somebody who does what a page says.
+/// Runs the commands of one page in order, as a reader would.
 pub struct Reader {
     page: String,
     terminal: Terminal,
@@ -34,11 +34,11 @@ impl Reader {
         self.steps.push_front(Step { line: 0, command: command.to_owned(), prints: Vec::new() });
     }
 
-    /// Does all that is left of the page.
+    /// Runs the remaining commands.
     ///
     /// # Errors
     ///
-    /// What the page shows, and what was printed instead.
+    /// A command's output differs from the page. The message shows both.
     pub fn finish(&mut self) -> Result<(), String> {
         while !self.steps.is_empty() {
             self.step()?;
@@ -46,7 +46,7 @@ impl Reader {
         Ok(())
     }
 
-    /// Goes on to the command that begins so, and gives what that has printed.
+    /// Runs the commands up to and including the next one that starts with `command`, and returns that one's output.
     #[track_caller]
     pub fn follow_to(&mut self, command: &str) -> String {
         let is_it = |step: &Step| step.command.starts_with(command);
@@ -65,7 +65,7 @@ impl Reader {
         let Some(step) = self.steps.pop_front() else { return Ok(String::new()) };
         self.terminal.run(&step).map(|lines| lines.join("\n")).map_err(|lines| {
             format!(
-                "{}.md, line {}: {}\nwas to print\n{}\nand printed\n{}\n\nnode 1:\n{}",
+                "{}.md, line {}: {}\nexpected:\n{}\nactual:\n{}\n\nnode 1:\n{}",
                 self.page,
                 step.line,
                 step.command,

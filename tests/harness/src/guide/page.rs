@@ -1,11 +1,11 @@
-//! What a page has its readers save, and what it has them do.
+//! Extracts the files and commands from the code blocks of a page.
 
 use std::path::{Path, PathBuf};
 
-/// How the first tutorial starts three nodes. Pages that start none use these.
+/// The first tutorial's command to start three nodes. It also runs before a page that starts no nodes itself.
 const START: &str = "for seat in 1 2 3; do paxoskv node $seat 2> node-$seat.log & done";
 
-/// Languages of blocks that show something, and are neither run nor saved.
+/// The languages of blocks that are neither run nor saved.
 const SHOWN: [&str; 4] = ["ini", "mermaid", "sql", "text"];
 
 /// Pages that show Cargo commands or manifests, which are not run.
@@ -27,30 +27,29 @@ const RUST_SOURCES: [&str; 5] = [
     "../web/examples/rust-tabs/src/lib.rs",
 ];
 
-/// A page.
 #[derive(Default)]
 pub(super) struct Page {
-    /// The files that it shows, with their lines.
+    /// The name and lines of each file that the reader must save.
     pub(super) files: Vec<(String, Vec<String>)>,
     pub(super) steps: Vec<Step>,
 }
 
-/// A command of a page.
+/// A command, its line number in the page, and its expected output.
 pub(super) struct Step {
     pub(super) line: usize,
     pub(super) command: String,
     pub(super) prints: Vec<String>,
 }
 
-/// A block of code: the line at which it begins, its language, and its lines.
+/// A code block: the line number of its opening fence, its language, and its lines.
 type Block = (usize, String, Vec<String>);
 
-/// The folder of the documents.
+/// The `docs` directory.
 pub fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs")
 }
 
-/// Reads a page of it, such as `start/cli`.
+/// Parses a page of `docs`, such as `start/cli`. Panics if it has a code block that no test covers.
 #[track_caller]
 pub(super) fn read(page: &str) -> Page {
     let text = std::fs::read_to_string(folder().join(page).with_extension("md"));
@@ -62,7 +61,7 @@ pub(super) fn read(page: &str) -> Page {
             (_, Some(name)) => read.files.push((name.to_owned(), lines.clone())),
             ("console", _) => read.steps.extend(steps(&block)),
             ("js" | "jsx", _) => {
-                assert!(is_checked(lines), "{page}.md:{line}: no example in TypeScript has this code")
+                assert!(is_checked(lines), "{page}.md:{line}: no checked example has this code")
             }
             (language, _) if SHOWN.contains(&language) => {}
             ("sh" | "toml", _) if WITH_CARGO.contains(&page) => {}
@@ -74,7 +73,7 @@ pub(super) fn read(page: &str) -> Page {
                     "{page}.md:{line}: no test has this code"
                 );
             }
-            _ => panic!("{page}.md:{line}: commands are in a block of `console`, and a file says its name"),
+            _ => panic!("{page}.md:{line}: expected a `console` block, or a comment with a file name"),
         }
     }
     let starts =
@@ -112,7 +111,7 @@ fn blocks(text: &str) -> Vec<Block> {
             (None, None) => {}
         }
     }
-    assert!(open.is_none(), "a block has no end");
+    assert!(open.is_none(), "unclosed code block");
     blocks
 }
 
@@ -123,13 +122,13 @@ fn steps((line, _, lines): &Block) -> Vec<Step> {
             (Some(command), ..) => steps.push(Step { line, command: command.to_owned(), prints: Vec::new() }),
             (_, Some(more), Some(last)) if last.prints.is_empty() => last.command += &format!("\n{more}"),
             (.., Some(last)) => last.prints.push(text.clone()),
-            (.., None) => panic!("line {line}: a block begins with a command"),
+            (.., None) => panic!("line {line}: a `console` block must start with a command"),
         }
     }
     steps
 }
 
-/// The file that a block is, if its first comment names one: `# name`, `# name: what it does` or `<!-- name -->`.
+/// The file name in a block's first comment, if any: `# name`, `# name: description` or `<!-- name -->`.
 fn file((_, language, lines): &Block) -> Option<&str> {
     let (first, second) = (lines.first()?, lines.get(1)?);
     match &**language {

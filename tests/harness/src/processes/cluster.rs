@@ -13,10 +13,10 @@ use tempfile::TempDir;
 
 use super::{Printed, Process, Shell, Signal, instead, until};
 
-/// A port of 127.0.0.1 that is nobody's, and not one of those that the system gives to outgoing connections, which
-/// would take it as soon as its node is down.
+/// Returns an unused port of 127.0.0.1. It is below the ephemeral range, where an outgoing connection could take it
+/// while its node is down.
 ///
-/// A test process reserves a block of ports by listening on the first, so that no other takes a stopped node's port.
+/// A test process reserves a block of ports by listening on the first, so other tests cannot take them either.
 pub fn free_port() -> u16 {
     const BLOCK: u16 = 50;
     static RESERVED: Mutex<(Vec<TcpListener>, Range<u16>)> = Mutex::new((Vec::new(), 0..0));
@@ -34,15 +34,15 @@ pub fn free_port() -> u16 {
     }
 }
 
-/// How the seats of clusters are linked.
+/// The transports that connect the seats of a test's clusters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Over {
-    /// By WebSocket.
+    /// WebSocket only.
     Ws,
-    /// By libp2p.
+    /// libp2p only.
     Libp2p,
-    /// Seat 1 by WebSocket, seat 3 by libp2p, seat 2 by both. Where a node links by libp2p alone, those that link by
-    /// WebSocket may still dial it.
+    /// Seat 1 uses WebSocket, seat 3 libp2p, and seat 2 both. A node that dials only over libp2p still accepts
+    /// WebSocket connections.
     Mix,
 }
 
@@ -74,7 +74,7 @@ macro_rules! also_over_libp2p {
 }
 
 impl Over {
-    /// Runs a test whose clusters link this way.
+    /// Runs `test`. Clusters that it creates on this thread use these transports.
     pub fn run(self, test: fn()) {
         let outer = OVER.replace(self);
         test();
@@ -90,7 +90,7 @@ impl Over {
     }
 }
 
-/// Three seats on this machine that know where the others are, with a name that no other cluster has. It may grow to five.
+/// A uniquely named cluster of three local seats, which know each other's addresses. It has ports for five seats.
 pub struct Cluster {
     name: String,
     over: Over,
@@ -108,7 +108,7 @@ impl Default for Cluster {
 }
 
 impl Cluster {
-    /// No seat is started yet; all nodes will have these options.
+    /// Creates a cluster without starting any seat. Every node will get `options`.
     pub fn new(options: &[&str]) -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(1);
         let name = format!("test-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
@@ -126,7 +126,7 @@ impl Cluster {
         }
     }
 
-    /// All seats, when each of them has seen all of them.
+    /// Starts three seats, and waits until they are all connected to each other.
     #[track_caller]
     pub fn up(options: &[&str]) -> Self {
         let mut cluster = Self::new(options);
@@ -146,7 +146,7 @@ impl Cluster {
         cluster
     }
 
-    /// Starts the seats that do not run, and waits until each has seen all.
+    /// Starts the seats that are not running, and waits as [`complete`](Self::complete) does.
     #[track_caller]
     pub fn start_all(&mut self) {
         for seat in 1..=3 {
@@ -157,7 +157,7 @@ impl Cluster {
         self.complete();
     }
 
-    /// Waits until each seat has seen all.
+    /// Waits until each of the three seats reports that all three are connected.
     #[track_caller]
     pub fn complete(&self) {
         for seat in 1..=3 {
@@ -170,27 +170,27 @@ impl Cluster {
         &self.name
     }
 
-    /// A folder that goes when the cluster goes.
+    /// A temporary directory that is deleted when the cluster is dropped.
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
 
-    /// Where a seat keeps its data.
+    /// A seat's data directory.
     pub fn data(&self, seat: u8) -> PathBuf {
         self.folder.path().join(format!("seat-{seat}"))
     }
 
-    /// Where a seat listens.
+    /// A seat's HTTP and WebSocket address, as `host:port`.
     pub fn address(&self, seat: u8) -> String {
         format!("127.0.0.1:{}", self.ports[usize::from(seat) - 1])
     }
 
-    /// Where a seat listens over libp2p, if it does.
+    /// A seat's libp2p address. The seat listens there only if it uses libp2p.
     pub fn multiaddr(&self, seat: u8) -> String {
         format!("/ip4/127.0.0.1/tcp/{}", self.libp2p_ports[usize::from(seat) - 1])
     }
 
-    /// Where a node that links as `seat` does finds these seats.
+    /// The value of `--join` by which a node with the transports of `seat` reaches `others`.
     pub fn joins(&self, seat: u8, others: impl IntoIterator<Item = u8>) -> String {
         let over = self.over;
         let ways = others.into_iter().flat_map(|other| {
@@ -202,7 +202,7 @@ impl Cluster {
         ways.collect::<Vec<_>>().join(",")
     }
 
-    /// The arguments that make a node a seat of this cluster, which other values can replace.
+    /// A seat's default command line, which a test can modify.
     pub fn arguments(&self, seat: u8) -> Arguments {
         let mut map = BTreeMap::from([
             ("--cluster", self.name.clone()),
@@ -219,34 +219,34 @@ impl Cluster {
         Arguments { seat, map, options: self.options.clone() }
     }
 
-    /// Starts a seat.
+    /// Starts a seat, without waiting for it.
     pub fn start(&mut self, seat: u8) -> &Process {
         self.start_by(&self.arguments(seat))
     }
 
-    /// Starts a node that joins whatever is there, and waits for its seat.
+    /// Starts a spare for `seat`, which joins the existing cluster and never bootstraps one.
     pub fn start_spare(&mut self, seat: u8) -> &Process {
         self.start_by(&self.arguments(seat).without("--cluster-size").and(&["--spare"]))
     }
 
-    /// Starts a seat by these arguments.
+    /// Starts a seat with a custom command line.
     pub fn start_by(&mut self, arguments: &Arguments) -> &Process {
         self.nodes.insert(arguments.seat, arguments.start());
         &self.nodes[&arguments.seat]
     }
 
-    /// Starts a seat by another program.
+    /// Starts a seat with another binary, such as an earlier release.
     pub fn start_program(&mut self, seat: u8, program: &Path) -> &Process {
         self.nodes.insert(seat, Process::start_by(&instead(program), &self.arguments(seat).list(), b""));
         &self.nodes[&seat]
     }
 
-    /// Starts a seat with a shell. It is not one of those that [`node`](Self::node) and others know.
+    /// Starts a seat with `--shell`. The caller owns the process, so [`node`](Self::node) and the like do not find it.
     pub fn shell(&self, seat: u8) -> Shell {
         Shell::start(&self.arguments(seat).and(&["--shell"]).list())
     }
 
-    /// Starts `paxoskv lock` at these seats, with a command that says its token and goes on until its input ends.
+    /// Starts `paxoskv lock` against these seats. Its command prints the fencing token, and then echoes its input.
     pub fn lock(&self, seats: &[u8], name: &str) -> Shell {
         let addresses: Vec<String> = seats.iter().map(|seat| self.address(*seat)).collect();
         let script = "echo token $PAXOSKV_FENCING_TOKEN; exec cat";
@@ -256,30 +256,30 @@ impl Cluster {
         Shell::start(&["lock", name, "--at", &at, "--session-grace", grace, "--", "sh", "-c", script])
     }
 
-    /// Waits until so many observers are linked to a seat, besides those that ask.
+    /// Waits until at least `wanted` observers are connected to a seat, not counting the `status` command that checks.
     #[track_caller]
     pub fn observers(&self, seat: u8, wanted: u64) {
         until("observers", || (self.json(seat, &["status"])["observers"].as_u64()? > wanted).then_some(()));
     }
 
-    /// A seat that runs.
+    /// A seat's process. Panics if the seat was not started, or was stopped.
     #[track_caller]
     pub fn node(&self, seat: u8) -> &Process {
-        self.nodes.get(&seat).unwrap_or_else(|| panic!("seat {seat} runs"))
+        self.nodes.get(&seat).unwrap_or_else(|| panic!("seat {seat} is not running"))
     }
 
-    /// Ends a seat with a signal.
+    /// Sends a signal to a seat, and waits for it to exit.
     #[track_caller]
     pub fn stop(&mut self, seat: u8, signal: Signal) -> Printed {
-        let node = self.nodes.remove(&seat).unwrap_or_else(|| panic!("seat {seat} runs"));
+        let node = self.nodes.remove(&seat).unwrap_or_else(|| panic!("seat {seat} is not running"));
         node.signal(signal);
         node.end()
     }
 
-    /// Ends a seat with `kill -9`.
+    /// Stops a seat with `SIGKILL`, and asserts that it had not already exited.
     #[track_caller]
     pub fn kill(&mut self, seat: u8) {
-        assert_eq!(self.stop(seat, Signal::SIGKILL).status, Some(-9), "seat {seat} ran until it was killed");
+        assert_eq!(self.stop(seat, Signal::SIGKILL).status, Some(-9), "seat {seat} exited before the kill");
     }
 
     /// Restarts a seat, and returns as soon as it reports a quorum, which is when `/readyz` starts to succeed.
@@ -289,25 +289,25 @@ impl Cluster {
         self.start_by(arguments).logs("[quorum:yes]");
     }
 
-    /// Starts a command at a seat, and does not wait for it.
+    /// Starts a CLI command against a seat, without waiting for it.
     pub fn command(&self, seat: u8, arguments: &[&str]) -> Process {
         let at = self.address(seat);
         Process::start(&[arguments, &["--at", &at]].concat(), b"")
     }
 
-    /// Runs a command at a seat.
+    /// Runs a CLI command against a seat, and waits for it to exit.
     #[track_caller]
     pub fn run(&self, seat: u8, arguments: &[&str]) -> Printed {
         self.command(seat, arguments).end()
     }
 
-    /// The JSON that a command prints at a seat.
+    /// Runs a CLI command with `--json`, asserts that it succeeds, and parses its output.
     #[track_caller]
     pub fn json(&self, seat: u8, arguments: &[&str]) -> Json {
         self.run(seat, &[arguments, &["--json"]].concat()).done().json()
     }
 
-    /// Asserts that all seats run and agree that the cluster is whole, and that a put at each of them is done.
+    /// Asserts that all three seats are running and connected, and that a put succeeds through each.
     #[track_caller]
     pub fn unharmed(&self) {
         static NEXT: AtomicU32 = AtomicU32::new(0);
@@ -329,21 +329,21 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    /// With another value for an option.
+    /// Sets an option, replacing its default value.
     #[must_use]
     pub fn with(mut self, option: &'static str, value: impl ToString) -> Self {
         self.map.insert(option, value.to_string());
         self
     }
 
-    /// Without an option.
+    /// Removes a default option, or one set by [`with`](Self::with).
     #[must_use]
     pub fn without(mut self, option: &str) -> Self {
         self.map.remove(option);
         self
     }
 
-    /// Listening on free ports.
+    /// Moves the node's listeners to new ports.
     #[must_use]
     pub fn elsewhere(mut self) -> Self {
         self.map.insert("--listen", format!("127.0.0.1:{}", free_port()));
@@ -353,14 +353,14 @@ impl Arguments {
         self
     }
 
-    /// With further options.
+    /// Appends arguments.
     #[must_use]
     pub fn and(mut self, options: &[&str]) -> Self {
         self.options.extend(options.iter().map(ToString::to_string));
         self
     }
 
-    /// As the program takes them.
+    /// The arguments for the binary, starting with `node SEAT`.
     pub fn list(&self) -> Vec<String> {
         let mut list = vec!["node".to_owned(), self.seat.to_string()];
         list.extend(self.map.iter().flat_map(|(name, value)| [name.to_string(), value.clone()]));

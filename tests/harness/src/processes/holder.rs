@@ -8,7 +8,7 @@ use super::{Cluster, Shell, Signal, instead};
 pub struct Holder(Shell);
 
 impl Holder {
-    /// Takes a lock that was never held. `options` must give the client the seats' grace period: the shorter applies.
+    /// Takes a lock that was never held. `options` must set the seats' grace period, because the shorter one applies.
     pub fn start(cluster: &Cluster, program: &Path, name: &str, options: &[&str]) -> Self {
         let at = [1, 2, 3].map(|seat| cluster.address(seat)).join(",");
         let lock = ["lock", name, "--at", &at, "--log", "paxoskv_core=info"];
@@ -19,8 +19,8 @@ impl Holder {
         Self(holder)
     }
 
-    /// Restarts a seat, and waits until this client is linked to it again. A client of the previous release redials
-    /// only after a backoff, so without the wait the next restart could take its last links.
+    /// Restarts a seat, and waits until this client has reconnected. A client of the previous release redials only
+    /// after a backoff, so without the wait the next restart could close its last links.
     pub fn restart(&self, cluster: &mut Cluster, seat: u8, signal: Signal, program: &Path) {
         cluster.stop(seat, signal);
         self.0.seats(true, 2);

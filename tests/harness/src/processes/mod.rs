@@ -1,7 +1,7 @@
-//! Clusters of real processes: the program itself, on loopback, each seat with a store in a folder of its own.
+//! Runs clusters of the real binary on loopback, with a data directory for each seat.
 //!
-//! Everything waits for an event (a log line, a command's exit, an answer) and fails only when [`PATIENCE`] is over.
-//! Whatever was started is killed when it is dropped, and where a test fails, what the processes logged is printed.
+//! Helpers wait for an event, such as a log line or an exit, and time out after [`PATIENCE`]. Dropping a process kills
+//! it, and prints its output if the test has failed.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod cluster;
@@ -23,10 +23,10 @@ pub use cluster::{Arguments, Cluster, Over, free_port};
 pub use holder::Holder;
 pub use nix::sys::signal::Signal;
 
-/// Nothing here takes this long unless it is broken.
+/// The timeout of every wait, which only a hang should reach.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The program, which is built if it is not up to date. `PAXOSKV_TEST_PROGRAM` names another.
+/// The path of the binary, which is built if it is out of date. `PAXOSKV_TEST_PROGRAM` overrides it.
 pub fn program() -> &'static Path {
     static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
     PROGRAM.get_or_init(|| match std::env::var_os("PAXOSKV_TEST_PROGRAM") {
@@ -35,18 +35,18 @@ pub fn program() -> &'static Path {
     })
 }
 
-/// Cargo builds a package's program for its own tests only, so for these it has to be built here. It goes where this test
-/// is: `target/debug/deps/this` and `target/debug/paxoskv`.
+/// Cargo builds a binary only for the tests of its own package, so other tests must build it themselves. This uses the
+/// test's target directory and profile: a test in `target/debug/deps` gets `target/debug/paxoskv`.
 fn build() -> PathBuf {
     let this = std::env::current_exe().unwrap();
     let folder = this.ancestors().find(|folder| folder.ends_with("deps")).and_then(Path::parent);
-    let folder = folder.expect("a test is in a folder `deps`");
+    let folder = folder.expect("test binaries are in `deps`");
     let profile = match folder.file_name().and_then(|name| name.to_str()).unwrap() {
         "debug" => "test",
         name => name,
     };
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    // What Cargo tells a running test about its package would make build scripts run again.
+    // Inheriting the variables that Cargo sets for a running test would rerun build scripts.
     for (name, _) in std::env::vars_os() {
         let about = ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_", "CARGO_CRATE_", "CARGO_PRIMARY_"];
         if about.iter().any(|about| name.to_string_lossy().starts_with(about)) {
@@ -62,12 +62,12 @@ fn build() -> PathBuf {
     folder.join("paxoskv")
 }
 
-/// A command that ignores the program that it is given, and becomes this one.
+/// A wrapper for [`Process::start_by`] that runs `program` in place of the default binary.
 pub fn instead(program: &Path) -> [String; 3] {
     ["sh".to_owned(), "-c".to_owned(), format!("exec '{}' \"$@\"", program.display())]
 }
 
-/// A process of the program, and all that it has printed.
+/// A child process that runs the binary, and its captured output.
 pub struct Process {
     name: String,
     pid: Pid,
@@ -81,49 +81,50 @@ struct Shared {
     changed: Condvar,
 }
 
-/// What a process has printed so far, by lines.
+/// The output of a process so far, split into lines.
 #[derive(Clone, Debug, Default)]
 pub struct Printed {
-    /// On standard output.
+    /// Standard output.
     pub out: Vec<String>,
-    /// On standard error: its log, and the line of an error.
+    /// Standard error, which has the log and error messages.
     pub err: Vec<String>,
-    /// Its exit status, or minus the signal that ended it, once all that it printed is here.
+    /// The exit status, or the negated number of the fatal signal. It is set only after all output has been read.
     pub status: Option<i32>,
 }
 
 impl Printed {
-    /// Standard output as one text.
+    /// Standard output as one string.
     pub fn text(&self) -> String {
         self.out.iter().map(|line| format!("{line}\n")).collect()
     }
 
-    /// The one line that standard output must be.
+    /// Asserts that standard output is a single line, and returns it.
     pub fn line(&self) -> &str {
         assert_eq!(self.out.len(), 1, "one line of output: {self:?}");
         &self.out[0]
     }
 
-    /// The JSON that standard output must be.
+    /// Asserts that standard output is a single line of JSON, and parses it.
     pub fn json(&self) -> Json {
         serde_json::from_str(self.line()).unwrap_or_else(|e| panic!("{e}: {self:?}"))
     }
 
-    /// Asserts that the command did what it was asked, without a word on standard error.
+    /// Asserts that the command succeeded, and wrote nothing to standard error.
     #[track_caller]
     pub fn done(self) -> Self {
         assert_eq!((self.status, self.err.len()), (Some(0), 0), "{self:?}");
         self
     }
 
-    /// Asserts that the command failed with this status and, on standard error, one line, which it returns.
+    /// Asserts that the command exited with `status` and wrote one line to standard error. Returns that line.
     #[track_caller]
     pub fn failed(&self, status: i32) -> &str {
         assert_eq!((self.status, self.err.len()), (Some(status), 1), "{self:?}");
         &self.err[0]
     }
 
-    /// Asserts that a node ended with status 1, and that the last line of its log is its only error, and returns it.
+    /// Asserts that a node exited with status 1, and that its only error is the last line of its log. Returns that
+    /// line.
     #[track_caller]
     pub fn ended_by_error(&self) -> &str {
         let errors: Vec<&String> = self.err.iter().filter(|line| line.starts_with("error: ")).collect();
@@ -134,28 +135,28 @@ impl Printed {
 }
 
 impl Process {
-    /// Starts the program with these arguments; standard input is `input`, and then its end.
+    /// Starts the binary, writes `input` to its standard input, and then closes that.
     pub fn start(arguments: &[impl AsRef<str>], input: &[u8]) -> Self {
         Self::start_by(&[], arguments, input)
     }
 
-    /// Like [`start`](Self::start), by a command that becomes the program.
+    /// Like [`start`](Self::start), through a wrapper command that `exec`s the binary, such as `ip netns exec NAME`.
     pub fn start_by(by: &[String], arguments: &[impl AsRef<str>], input: &[u8]) -> Self {
         let (mut stdin, process) = Self::interactive_by(by, arguments);
         let input = input.to_vec();
-        // A program that reads nothing may be gone before all is written.
+        // The write fails if the process exits without reading its input.
         std::thread::spawn(move || stdin.write_all(&input).ok());
         process
     }
 
-    /// Starts the program with these arguments; standard input is whatever is written, and ends when it is dropped.
+    /// Starts the binary, and returns its standard input for the test to write to.
     pub fn interactive(arguments: &[impl AsRef<str>]) -> (ChildStdin, Self) {
         Self::interactive_by(&[], arguments)
     }
 
-    /// Like [`interactive`](Self::interactive), by a command that becomes the program.
+    /// Like [`interactive`](Self::interactive), through a wrapper command that `exec`s the binary.
     pub fn interactive_by(by: &[String], arguments: &[impl AsRef<str>]) -> (ChildStdin, Self) {
-        // Signals that the tests themselves ignore, as what runs in the background does, would be ignored by the program, too.
+        // A child inherits ignored signals, and tests that run as a background job ignore some.
         let reset = if cfg!(target_os = "linux") { &["env", "--default-signal"][..] } else { &["env"] };
         let mut command = Command::new(reset[0]);
         command.args(&reset[1..]).args(by).arg(program());
@@ -176,7 +177,7 @@ impl Process {
         let (name, ended, awaited) = (arguments.join(" "), shared.clone(), child.clone());
         std::thread::spawn(move || {
             out.join().and_then(|()| err.join()).unwrap();
-            // Under the lock: a process is not signalled once its number may be another's.
+            // Reap under the lock, so that `signal` cannot hit a reused process ID.
             let mut printed = ended.printed();
             let status = awaited.lock().unwrap().wait().unwrap();
             let signal = std::os::unix::process::ExitStatusExt::signal(&status);
@@ -186,36 +187,37 @@ impl Process {
         (stdin, Self { name, pid, child, shared })
     }
 
-    /// What it has printed so far.
+    /// A snapshot of the output so far.
     pub fn printed(&self) -> Printed {
         self.shared.printed().clone()
     }
 
-    /// Whether it has not ended.
+    /// Whether the process is running, or its output is still open.
     pub fn is_running(&self) -> bool {
         self.shared.printed().status.is_none()
     }
 
-    /// Its number.
+    /// The process ID.
     pub fn id(&self) -> i32 {
         self.pid.as_raw()
     }
 
-    /// What the system says about its memory, in KiB: `VmRSS` is what it has now, `VmHWM` the most that it ever had.
+    /// A memory figure from `/proc/PID/status`, in KiB: `VmRSS` is the current resident size, and `VmHWM` its peak.
     pub fn memory(&self, what: &str) -> u64 {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.id())).unwrap();
         let line = status.lines().find_map(|line| line.strip_prefix(what)?.strip_prefix(':')).expect(what);
         line.trim().trim_end_matches(" kB").parse().unwrap()
     }
 
-    /// Sends it a signal, unless it has ended.
+    /// Sends a signal, unless the process has exited.
     pub fn signal(&self, signal: Signal) {
         if self.shared.printed().status.is_none() {
             kill(self.pid, signal).unwrap();
         }
     }
 
-    /// Waits until what it has printed makes something of `wanted`.
+    /// Waits until `wanted` returns `Some` for the output. Panics, naming `what`, on a timeout or if the process exits
+    /// first.
     #[track_caller]
     pub fn until<T>(&self, what: &str, mut wanted: impl FnMut(&Printed) -> Option<T>) -> T {
         let deadline = Instant::now() + PATIENCE;
@@ -227,26 +229,26 @@ impl Process {
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() || printed.status.is_some() {
                 let printed = printed.clone();
-                panic!("`{}`: {what} was to come, but it printed {printed:#?}", self.name);
+                panic!("`{}`: expected {what}, but it printed {printed:#?}", self.name);
             }
             printed =
                 self.shared.changed.wait_timeout(printed, left).unwrap_or_else(PoisonError::into_inner).0;
         }
     }
 
-    /// Waits for the line of its output at that place.
+    /// Waits for the line of standard output with the zero-based index `at`.
     #[track_caller]
     pub fn prints(&self, at: usize) -> String {
         self.until("another line", |printed| printed.out.get(at).cloned())
     }
 
-    /// Waits for a line of its log with these words.
+    /// Waits for a log line that contains `words`. A line that was logged before the call also matches.
     #[track_caller]
     pub fn logs(&self, words: &str) -> String {
         self.until(words, |printed| printed.err.iter().find(|line| line.contains(words)).cloned())
     }
 
-    /// Waits until it says that so many seats are up, with a quorum or not.
+    /// Waits until the latest status line in the log reports `up` connected seats and this quorum state.
     #[track_caller]
     pub fn seats(&self, quorum: bool, up: usize) {
         let wanted = format!("[quorum:{}] {up} of ", if quorum { "yes" } else { "no" });
@@ -256,23 +258,24 @@ impl Process {
         });
     }
 
-    /// Fails if it ends within the time. For what must not happen, there is no event to await.
+    /// Asserts that the process keeps running for `time`. This takes a fixed time, because there is no event to wait
+    /// for.
     #[track_caller]
     pub fn stays(&self, time: Duration) {
         let running = |printed: &mut Printed| printed.status.is_none();
         let waited = self.shared.changed.wait_timeout_while(self.shared.printed(), time, running);
         let printed = waited.unwrap_or_else(PoisonError::into_inner).0.clone();
-        assert_eq!(printed.status, None, "`{}` was not to end: {printed:#?}", self.name);
+        assert_eq!(printed.status, None, "`{}` exited unexpectedly: {printed:#?}", self.name);
     }
 
-    /// Waits until it has ended.
+    /// Waits for the process to exit, and returns all its output.
     #[track_caller]
     pub fn end(&self) -> Printed {
-        self.until("its end", |printed| printed.status.map(|_| printed.clone()))
+        self.until("an exit", |printed| printed.status.map(|_| printed.clone()))
     }
 }
 
-/// A process that reads its commands line by line, and goes on until its input ends.
+/// A process that reads commands line by line, and runs until its standard input is closed.
 pub struct Shell {
     input: Option<ChildStdin>,
     process: Process,
@@ -286,25 +289,25 @@ impl std::ops::Deref for Shell {
 }
 
 impl Shell {
-    /// Starts the program with these arguments.
+    /// Starts the binary, and keeps its standard input open.
     pub fn start(arguments: &[impl AsRef<str>]) -> Self {
         Self::start_by(&[], arguments)
     }
 
-    /// Like [`start`](Self::start), by a command that becomes the program.
+    /// Like [`start`](Self::start), through a wrapper command that `exec`s the binary.
     pub fn start_by(by: &[String], arguments: &[impl AsRef<str>]) -> Self {
         let (input, process) = Process::interactive_by(by, arguments);
         Self { input: Some(input), process }
     }
 
-    /// Enters a line.
+    /// Writes a line to standard input.
     #[track_caller]
     pub fn enter(&mut self, line: &str) {
-        let input = self.input.as_mut().expect("its input has not ended");
+        let input = self.input.as_mut().expect("standard input is open");
         input.write_all(format!("{line}\n").as_bytes()).unwrap();
     }
 
-    /// Enters a line, and waits for the line that it prints.
+    /// Writes a line, and waits for the next line of standard output.
     #[track_caller]
     pub fn ask(&mut self, line: &str) -> String {
         let before = self.printed().out.len();
@@ -312,20 +315,20 @@ impl Shell {
         self.until(line, |printed| printed.out.get(before).cloned())
     }
 
-    /// Like [`ask`](Self::ask), for what it prints as JSON.
+    /// Like [`ask`](Self::ask), but appends `--json` and parses the reply.
     #[track_caller]
     pub fn json(&mut self, line: &str) -> Json {
         serde_json::from_str(&self.ask(&format!("{line} --json"))).unwrap()
     }
 
-    /// Ends its input, and waits until it has ended.
+    /// Closes standard input, and waits for the process to exit.
     #[track_caller]
     pub fn close(&mut self) -> Printed {
         self.hang_up();
         self.end()
     }
 
-    /// Ends its input.
+    /// Closes standard input without waiting.
     pub fn hang_up(&mut self) {
         self.input = None;
     }
@@ -334,7 +337,7 @@ impl Shell {
 impl Drop for Process {
     fn drop(&mut self) {
         self.signal(Signal::SIGKILL);
-        // It keeps its ports and its store until it has exited. Its children may keep its output open for longer.
+        // Wait for the exit, which frees the ports and the store, and not for the pipes, which children can keep open.
         let deadline = Instant::now() + PATIENCE;
         while matches!(self.child.lock().unwrap().try_wait(), Ok(None)) && Instant::now() < deadline {
             std::thread::sleep(Duration::from_millis(1));
@@ -369,19 +372,19 @@ fn listen(
     })
 }
 
-/// Runs the program to its end.
+/// Runs the binary with empty input, and waits for it to exit.
 #[track_caller]
 pub fn run(arguments: &[impl AsRef<str>]) -> Printed {
     Process::start(arguments, b"").end()
 }
 
-/// Writes a secret to a file that only its owner can read. Commands warn of others.
+/// Writes a secret to a file with mode 0600. The CLI warns about a secret that other users can read.
 pub fn write_secret(file: impl AsRef<Path>, secret: &str) {
     std::fs::write(&file, secret).unwrap();
     std::fs::set_permissions(file, std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
 }
 
-/// Waits until `wanted` makes something of the world, which does not notify of its changes.
+/// Polls `wanted` until it returns `Some`, for conditions that have no event. Panics, naming `what`, on a timeout.
 #[track_caller]
 pub fn until<T>(what: &str, mut wanted: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + PATIENCE;
@@ -389,7 +392,7 @@ pub fn until<T>(what: &str, mut wanted: impl FnMut() -> Option<T>) -> T {
         if let Some(found) = wanted() {
             return found;
         }
-        assert!(Instant::now() < deadline, "{what} was to come");
+        assert!(Instant::now() < deadline, "timed out waiting for {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }

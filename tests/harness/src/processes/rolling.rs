@@ -2,10 +2,10 @@
 
 use super::{Arguments, Cluster, Shell, Signal};
 
-/// How hard a test is on the holder.
+/// The length of a rolling restart, and the grace period of the holder's session.
 #[derive(Clone, Copy)]
 pub struct Extent {
-    /// For each signal.
+    /// The number of restarts with each signal.
     restarts: usize,
     grace_ms: u64,
 }
@@ -23,8 +23,8 @@ pub fn lock(name: &str, at: &str, grace_ms: u64) -> Shell {
     lock
 }
 
-/// Starts the seats and a holder, and asserts that it keeps its lock while they restart in turn. The holder is given the
-/// grace in milliseconds, and must echo its input for as long as it has the lock.
+/// Starts the seats and a lock holder, and asserts that the lock survives while the seats restart in turn. `holder`
+/// receives the grace period in milliseconds. Its process must echo its input for as long as it has the lock.
 pub fn roll(cluster: &mut Cluster, seats: [Arguments; 3], extent: Extent, holder: impl Fn(u64) -> Shell) {
     let Extent { restarts, grace_ms: grace } = extent;
     let seats = seats.map(|seat| seat.with("--session-grace", format!("{grace}ms")));
