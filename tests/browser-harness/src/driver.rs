@@ -15,8 +15,9 @@ use xtask::tools;
 
 use super::{Kind, PATIENCE};
 
-/// Forwards connections from the listener that is its standard input to the same port on loopback. A socket stays in the
-/// network namespace that created it, so this leads into another namespace without giving that one a way out.
+/// A Node script that forwards connections from the listening socket on its standard input to the same port on
+/// loopback. A socket stays in the network namespace that created it, so tests can reach into another namespace that
+/// has no route out.
 const FORWARD: &str = "
     net.createServer({ noDelay: true }, (outer) => {
       const inner = net.connect({ host: '127.0.0.1', port: outer.localPort, noDelay: true });
@@ -29,14 +30,14 @@ pub(super) struct Driver {
     port: u16,
     /// Dropped first, while the process group still exists.
     _reaper: Reaper,
-    /// It ends before its companion does.
+    /// Declared before the companion, so that it is killed first.
     process: Process,
-    /// WebKit's screen, or the forwarder into a network namespace.
+    /// WebKit's X server, or the forwarder into a network namespace.
     _companion: Option<Process>,
 }
 
-/// A shell that kills a driver's processes and removes their temporary files once its standard input closes. So that also
-/// happens for idle browsers, which are never dropped, and after Ctrl-C.
+/// A shell that kills a driver's processes and removes their temporary files once its standard input closes. This also
+/// covers Ctrl-C, and idle browsers, which are never dropped.
 struct Reaper(Child);
 
 impl Reaper {
@@ -52,23 +53,23 @@ impl Reaper {
 
 impl Drop for Reaper {
     fn drop(&mut self) {
-        // This closes its standard input first.
+        // `wait` closes the shell's standard input first.
         self.0.wait().ok();
     }
 }
 
-/// A process that ends with its handle, and all that it has started with it.
+/// A child process. Dropping it kills the process group that it leads.
 pub struct Process(Child);
 
 impl Driver {
-    /// Starts it, and waits until it listens.
+    /// Starts the driver, and waits until it listens.
     #[track_caller]
     pub(super) fn start(kind: Kind, program: &Path) -> Self {
         let (mut command, files) = (Command::new(program), TempDir::new().unwrap());
         command.env("TMPDIR", files.path());
         match kind {
             Kind::Chromium => command.arg("--port=0"),
-            // With system access a test can find a tab's process.
+            // System access lets a test find a tab's process ID.
             Kind::Firefox => command.args(["--port", "0", "--websocket-port", "0", "--allow-system-access"]),
             Kind::WebKit => return Self::with_screen(command, files),
         };
@@ -78,7 +79,7 @@ impl Driver {
         Self { port, _reaper: Reaper::of(&process, files), process, _companion: None }
     }
 
-    /// Starts it through `enter`, a command that runs its arguments in another network namespace.
+    /// Starts the driver through `enter`, a command that runs its arguments in another network namespace.
     #[track_caller]
     pub(super) fn in_namespace(kind: Kind, program: &Path, enter: &[String]) -> Self {
         let inside = |program: &Path| {
@@ -105,7 +106,7 @@ impl Driver {
         }
     }
 
-    /// Starts WebKit's driver. It says nothing, and its browser needs a screen.
+    /// Starts WebKit's driver with an X server for its browser. The driver prints nothing, so this polls its port.
     fn with_screen(mut command: Command, files: TempDir) -> Self {
         let program = tools::XVFB.need().unwrap_or_else(|missing| panic!("{missing}"));
         let mut screen = Command::new(program);
@@ -114,19 +115,19 @@ impl Driver {
         let free = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
         let address = free.expect("a free port");
         command.arg(format!("--port={}", address.port())).env("DISPLAY", display);
-        // The sandbox takes rights that a container may not have.
+        // The sandbox needs privileges that a container may lack.
         command.env("WEBKIT_DISABLE_SANDBOX_THIS_IS_DANGEROUS", "1");
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).process_group(0);
         let process = Process::spawn(&mut command);
         let deadline = Instant::now() + PATIENCE;
         while TcpStream::connect(address).is_err() {
-            assert!(Instant::now() < deadline, "WebKit's driver does not listen");
+            assert!(Instant::now() < deadline, "WebKit's driver did not start listening");
             std::thread::sleep(Duration::from_millis(20));
         }
         Self { port: address.port(), _reaper: Reaper::of(&process, files), process, _companion: Some(screen) }
     }
 
-    /// Stops the driver and its browser for a while.
+    /// Pauses the driver and its browser with `SIGSTOP` for `time`.
     #[track_caller]
     pub(super) fn stop_for(&self, time: Duration) {
         self.process.signal(Signal::SIGSTOP);
@@ -155,10 +156,10 @@ impl Driver {
 }
 
 impl Process {
-    /// Starts a program, and waits until it prints what is wanted.
+    /// Starts a command, and waits until `wanted` returns `Some` for a line of its standard output.
     #[track_caller]
     pub fn start<T>(mut command: Command, wanted: impl Fn(&str) -> Option<T>) -> (Self, T) {
-        Self::try_start(&mut command, wanted).expect("a program ended before it was ready")
+        Self::try_start(&mut command, wanted).expect("the process exited before it was ready")
     }
 
     #[track_caller]
@@ -167,16 +168,16 @@ impl Process {
         let mut process = Self::spawn(command);
         let mut lines = BufReader::new(process.0.stdout.take().unwrap()).lines().map_while(Result::ok);
         let found = lines.by_ref().find_map(|line| wanted(&line));
-        // It needs a reader for as long as it writes.
+        // Keep draining the pipe, so that the process can still write to it.
         std::thread::spawn(move || lines.for_each(drop));
         Some((process, found?))
     }
 
-    /// Sends a signal to it and to all that it has started.
+    /// Sends a signal to the process group.
     #[track_caller]
     pub(super) fn signal(&self, signal: Signal) {
         let group = i32::try_from(self.0.id()).expect("a process id");
-        killpg(Pid::from_raw(group), signal).expect("it runs");
+        killpg(Pid::from_raw(group), signal).expect("the process group exists");
     }
 
     #[track_caller]
@@ -185,7 +186,7 @@ impl Process {
     }
 }
 
-/// The port that a line names: `… started successfully on port 1234.` or `… Listening on 127.0.0.1:1234`.
+/// Parses the port from a driver's `… started successfully on port 1234.` or `… Listening on 127.0.0.1:1234`.
 fn port(line: &str) -> Option<u16> {
     let (_, port) = line
         .split_once("started successfully on port ")
@@ -195,7 +196,7 @@ fn port(line: &str) -> Option<u16> {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // A browser has ended before, or ends with its driver.
+        // A driver's group includes its browser, if that is still running.
         if let Ok(group) = i32::try_from(self.0.id()) {
             killpg(Pid::from_raw(group), Signal::SIGKILL).ok();
         }

@@ -1,4 +1,4 @@
-//! Running browsers. Starting one costs more CPU than most tests, so a test takes over the browser of an earlier one.
+//! A pool of running browsers. Starting one costs more CPU than most tests, so tests reuse them.
 //!
 //! That is safe because each [`Site`](crate::Site) is an origin that no earlier test has used.
 
@@ -15,7 +15,7 @@ use xtask::tools;
 use super::driver::Driver;
 use super::{Kind, PATIENCE, THROTTLED};
 
-/// Browsers that no test uses. They have no tab but the keeper.
+/// Browsers that no test is using. Their only tab is the `keeper`.
 static IDLE: Mutex<Vec<Instance>> = Mutex::new(Vec::new());
 
 /// A browser process and its WebDriver session.
@@ -40,7 +40,7 @@ impl Instance {
         Self::launch(kind, &[])
     }
 
-    /// Starts a browser with further arguments.
+    /// Starts a new browser with extra command-line arguments.
     #[track_caller]
     pub(super) fn launch(kind: Kind, arguments: &[&str]) -> Self {
         Self::launch_by(kind, arguments, |driver| Driver::start(kind, driver))
@@ -53,7 +53,7 @@ impl Instance {
         let (program, driver) = match kind {
             Kind::Chromium => (tools::CHROMIUM, tools::CHROMEDRIVER),
             Kind::Firefox => (tools::FIREFOX, tools::GECKODRIVER),
-            // It finds its browser by itself.
+            // WebKit's driver locates the browser itself.
             Kind::WebKit => (tools::WEBKIT_DRIVER, tools::WEBKIT_DRIVER),
         };
         let (program, driver) = (need(program), start(&need(driver)));
@@ -70,7 +70,7 @@ impl Instance {
         Self { kind, runtime, session, keeper, driver }
     }
 
-    /// Closes the tabs of a test, and leaves the browser to the next one. A browser that fails at that is killed.
+    /// Closes a test's tabs, and returns the browser to the pool. If that fails, the browser is killed.
     pub(super) fn give_back(self) {
         match self.runtime.block_on(self.close_tabs()) {
             Ok(()) => IDLE.lock().unwrap().push(self),
@@ -113,7 +113,7 @@ fn capabilities(kind: Kind, program: &Path, arguments: &[&str]) -> Capabilities 
                 all.push("--no-sandbox");
             }
             all.extend(arguments);
-            // The driver would let hidden tabs run like others, and the browser would not show its list of tabs to discard.
+            // By default the driver disables the throttling of hidden tabs, and `chrome://discards` is unavailable.
             let (unwanted, state) =
                 (["disable-background-timer-throttling"], json!({ "internal_only_uis_enabled": true }));
             let unwanted = if arguments.contains(&THROTTLED) { &unwanted[..] } else { &[] };
@@ -122,16 +122,16 @@ fn capabilities(kind: Kind, program: &Path, arguments: &[&str]) -> Capabilities 
         Kind::Firefox => {
             let all = [&["-headless"], arguments].concat();
             let preferences = json!({
-                // A process for each tab, so that they crash one by one.
+                // One process per tab, so that a test can crash a single tab.
                 "dom.ipc.processCount.webIsolated": 40,
                 "dom.ipc.processPrelaunch.enabled": false,
-                // Nobody looks at it, and it draws without a graphics card.
+                // Rendering is done in software, so a low frame rate saves CPU.
                 "layout.frame_rate": 10,
                 "browser.newtab.preload": false,
                 // Empty tabs share a process, instead of starting one that ends with their first navigation.
                 "dom.ipc.processCount": 1,
                 "dom.ipc.keepProcessesAlive.web": 1,
-                // Services that work at start-up or for each page, and that no page can notice.
+                // Background services that cost CPU at start-up or on each page load, and are invisible to pages.
                 "browser.pagethumbnails.capturing_disabled": true,
                 "browser.translations.enable": false,
                 "extensions.blocklist.enabled": false,
@@ -150,6 +150,6 @@ fn capabilities(kind: Kind, program: &Path, arguments: &[&str]) -> Capabilities 
             map.extend((kind != Kind::WebKit).then(|| ("acceptInsecureCerts".to_owned(), true.into())));
             map.into()
         }
-        _ => unreachable!("it is an object"),
+        _ => unreachable!("capabilities are a JSON object"),
     }
 }

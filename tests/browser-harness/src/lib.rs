@@ -1,4 +1,4 @@
-//! Real headless browsers with several tabs, driven by WebDriver, and the files that they are served.
+//! Drives headless browsers through WebDriver, and serves their pages.
 //!
 //! A test gives each tab JavaScript to run, and waits for its result. No process outlives the test binary.
 //!
@@ -30,13 +30,13 @@ pub use site::Site;
 pub use tab::{Call, Tab, Thrown};
 pub use xtask::tools::CHROMIUM;
 
-/// How long a browser may take for what it is asked.
+/// The timeout for a script, a page load, or another wait for the browser.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// An argument for Chromium: the timers of a tab that has been hidden for a second fire once a minute.
 pub const THROTTLED: &str = "--enable-features=IntensiveWakeUpThrottling:grace_period_seconds/1";
 
-/// Makes a test in Chromium and one in Firefox of each function, which takes the [`Kind`].
+/// Defines a Chromium test and a Firefox test for each function, which takes the [`Kind`].
 ///
 /// `name: long` puts both in the long tier, and `name: long_in_firefox` only the second.
 #[macro_export]
@@ -51,7 +51,7 @@ macro_rules! in_both_browsers {
     };
 }
 
-/// Likewise for WebKit, always in the long tier. It cannot crash a tab, or keep a profile.
+/// Defines a WebKit test in the long tier for each function. WebKit cannot crash a tab, or keep a profile.
 #[macro_export]
 macro_rules! in_webkit {
     ($($test:ident),+ $(,)?) => {
@@ -70,7 +70,7 @@ macro_rules! in_all_browsers {
     };
 }
 
-/// One test of the macros above.
+/// Defines a single test. Use it through [`in_both_browsers`] or [`in_webkit`].
 #[macro_export]
 macro_rules! in_browser {
     (Chromium $test:ident long_in_firefox) => {
@@ -91,7 +91,7 @@ macro_rules! in_browser {
     };
 }
 
-/// The kind of a browser.
+/// A browser engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Chromium.
@@ -102,7 +102,7 @@ pub enum Kind {
     WebKit,
 }
 
-/// A browser that one test has to itself. Clones are the same browser.
+/// A browser for the exclusive use of one test. Clones refer to the same browser.
 #[derive(Clone)]
 pub struct Browser(Rc<Inner>);
 
@@ -112,29 +112,29 @@ struct Inner {
     instance: RefCell<Option<Instance>>,
     /// The tab that commands go to.
     current: RefCell<Option<WindowHandle>>,
-    /// Whether this test has done nothing that a later test in the same browser could notice.
+    /// Cleared once the test does something that could affect a later test in the same browser.
     is_reusable: Cell<bool>,
 }
 
 impl Browser {
-    /// A browser without tabs, and without data of any origin that the test will visit.
+    /// Takes a browser from the pool, or starts one. It has no pages open, and no data for the test's origins.
     #[track_caller]
     pub fn start(kind: Kind) -> Self {
         Self::of(Instance::take(kind), kind != Kind::WebKit)
     }
 
-    /// Starts a browser that keeps its data in a folder.
+    /// Starts a browser whose profile is in `folder`, so that its data survives a restart.
     #[track_caller]
     pub fn in_profile(kind: Kind, folder: &Path) -> Self {
         let folder = folder.display().to_string();
         match kind {
             Kind::Chromium => Self::with(kind, &[&format!("--user-data-dir={folder}")]),
             Kind::Firefox => Self::with(kind, &["-profile", &folder]),
-            Kind::WebKit => panic!("WebKit keeps no profile for tests"),
+            Kind::WebKit => panic!("WebKit has no persistent profiles"),
         }
     }
 
-    /// Starts a browser with further arguments.
+    /// Starts a new browser with extra command-line arguments. It is not reused.
     #[track_caller]
     pub fn with(kind: Kind, arguments: &[&str]) -> Self {
         Self::of(Instance::launch(kind, arguments), false)
@@ -157,7 +157,7 @@ impl Browser {
 
     #[track_caller]
     fn instance(&self) -> Ref<'_, Instance> {
-        Ref::map(self.0.instance.borrow(), |instance| instance.as_ref().expect("the browser runs"))
+        Ref::map(self.0.instance.borrow(), |instance| instance.as_ref().expect("the browser is running"))
     }
 
     /// Keeps later tests from using this browser.
@@ -165,12 +165,12 @@ impl Browser {
         self.0.is_reusable.set(false);
     }
 
-    /// Its kind.
+    /// The browser's engine.
     pub fn kind(&self) -> Kind {
         self.0.kind
     }
 
-    /// Opens a tab with a page, and waits until that is loaded.
+    /// Opens `url` in a new tab, and waits for the page to load.
     #[track_caller]
     pub fn open(&self, url: &str) -> Tab {
         let window = self.drive(async |session| session.new_tab().await);
@@ -179,7 +179,7 @@ impl Browser {
         tab
     }
 
-    /// Opens a tab with the bare page.
+    /// Opens `bare.html`, a page that only imports the package and defines test helpers, and waits until it is ready.
     #[track_caller]
     pub fn tab(&self, site: &Site) -> Tab {
         let tab = self.open(&site.url());
@@ -187,19 +187,19 @@ impl Browser {
         tab
     }
 
-    /// Opens several tabs with the bare page.
+    /// Opens `N` tabs as [`tab`](Self::tab) does.
     #[track_caller]
     pub fn tabs<const N: usize>(&self, site: &Site) -> [Tab; N] {
         std::array::from_fn(|_| self.tab(site))
     }
 
-    /// Shows a tab without a page of ours, so that all others are hidden.
+    /// Switches to an empty tab, which hides all others.
     #[track_caller]
     pub fn hide_all(&self) {
         self.switch(&self.instance().keeper);
     }
 
-    /// Carries out a command of WebDriver.
+    /// Runs WebDriver commands, and panics on an error.
     #[track_caller]
     fn drive<T>(&self, command: impl AsyncFnOnce(&WebDriver) -> thirtyfour::error::WebDriverResult<T>) -> T {
         let instance = self.instance();
@@ -212,14 +212,13 @@ impl Browser {
     #[track_caller]
     fn switch(&self, window: &WindowHandle) {
         if self.0.current.borrow().as_ref() != Some(window) {
-            // If that fails, no tab is current.
+            // If the switch fails, the current tab is unknown.
             self.0.current.replace(None);
             self.drive(async |session| session.switch_to_window(window.clone()).await);
             self.0.current.replace(Some(window.clone()));
         }
     }
 
-    /// Closes a tab.
     #[track_caller]
     fn close(&self, window: &WindowHandle) {
         self.switch(window);
@@ -228,7 +227,7 @@ impl Browser {
         self.hide_all();
     }
 
-    /// Makes the process of a tab crash. The page's address must end with `mark`.
+    /// Crashes a tab's content process. The tab's URL must end with `mark`.
     #[track_caller]
     fn crash(&self, window: &WindowHandle, mark: &str) {
         self.use_up();
@@ -237,7 +236,7 @@ impl Browser {
             Kind::Chromium => {
                 let crashed =
                     self.drive(async |session| Ok(session.cdp().send_raw("Page.crash", json!({})).await));
-                let error = crashed.expect_err("nobody is left to answer").to_string();
+                let error = crashed.expect_err("a crashed tab cannot reply").to_string();
                 assert!(error.contains("tab crashed"), "{error}");
                 self.hide_all();
                 // After a crashed tab, the driver treats the next error of another tab as a broken browser.
@@ -246,7 +245,7 @@ impl Browser {
             }
             Kind::Firefox => {
                 let script = r#"
-                    // Otherwise the driver ends the whole browser with the tab.
+                    // Otherwise the whole browser shuts down when a tab crashes.
                     Services.env.set("MOZ_CRASHREPORTER_SHUTDOWN", "");
                     const pids = gBrowser.browsers.map((tab) => [
                         tab.currentURI.spec.endsWith(arguments[0]),
@@ -259,19 +258,19 @@ impl Browser {
                     serde_json::from_value(self.as_firefox(script, mark)).unwrap();
                 assert!(
                     its.len() == 1 && !others.contains(&its[0]),
-                    "a process of its own: {its:?} {others:?}"
+                    "the tab must have its own process: {its:?} {others:?}"
                 );
                 nix::sys::signal::kill(nix::unistd::Pid::from_raw(its[0]), nix::sys::signal::SIGKILL)
                     .unwrap();
                 self.0.current.replace(None);
                 self.hide_all();
             }
-            // Its tabs may have one process together.
-            Kind::WebKit => panic!("nobody knows which process a tab of WebKit has"),
+            // WebKit's tabs can share a process.
+            Kind::WebKit => panic!("WebKit cannot crash a single tab"),
         }
     }
 
-    /// Discards the tab whose address ends with `mark`.
+    /// Discards the tab whose URL ends with `mark`.
     #[track_caller]
     fn discard(&self, mark: &str) {
         self.use_up();
@@ -293,12 +292,12 @@ impl Browser {
                 "return gBrowser.discardBrowser(gBrowser.tabs.find((tab) => tab.linkedBrowser.currentURI.spec.endsWith(arguments[0])), true)",
                 mark,
             ),
-            Kind::WebKit => panic!("WebKit's browser discards no tabs"),
+            Kind::WebKit => panic!("WebKit cannot discard tabs"),
         };
-        assert_eq!(discarded, true, "it was to be discarded");
+        assert_eq!(discarded, true, "the tab was not discarded");
     }
 
-    /// Runs a script as one of Firefox's own.
+    /// Runs a script in Firefox's privileged chrome context.
     #[track_caller]
     fn as_firefox(&self, script: &str, argument: &str) -> Json {
         self.drive(async |session| {
@@ -309,7 +308,7 @@ impl Browser {
         })
     }
 
-    /// Has the whole browser stand still for a while, as on a machine that sleeps.
+    /// Pauses all of the browser's processes for `time`, as when a machine sleeps.
     #[track_caller]
     pub fn stop_for(&self, time: Duration) {
         self.use_up();
@@ -322,15 +321,15 @@ impl Browser {
         self.instance().driver.cpu_time()
     }
 
-    /// Kills the browser, with all its tabs, of which nobody may have a handle any more.
+    /// Kills the browser without a clean shutdown. Its [`Tab`]s must not be used afterwards.
     pub fn kill(self) {
-        self.0.instance.take().expect("the browser runs").kill();
+        self.0.instance.take().expect("the browser is running").kill();
     }
 
-    /// Ends the browser as users do, with all its tabs.
+    /// Shuts the browser down cleanly, as a user would.
     #[track_caller]
     pub fn quit(self) {
-        self.0.instance.take().expect("the browser runs").quit();
+        self.0.instance.take().expect("the browser is running").quit();
     }
 }
 
@@ -344,7 +343,7 @@ impl Drop for Inner {
     }
 }
 
-/// Whether scripts are the page's or Firefox's own.
+/// Firefox's WebDriver command that selects where scripts run: `content` (the page) or `chrome` (the browser).
 #[derive(Debug)]
 struct Context(&'static str);
 

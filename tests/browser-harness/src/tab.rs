@@ -1,4 +1,4 @@
-//! A tab, and the commands to it.
+//! Controls a browser tab, and runs scripts in it.
 
 use std::cell::Cell;
 use std::fmt;
@@ -13,7 +13,7 @@ use thirtyfour::{TypingData, WindowHandle};
 
 use super::{Browser, PATIENCE, site};
 
-/// A tab of a browser. It stays open until it is closed, or the browser ends.
+/// A browser tab. Dropping this handle does not close it.
 pub struct Tab {
     browser: Browser,
     window: WindowHandle,
@@ -21,12 +21,12 @@ pub struct Tab {
     calls: Cell<u32>,
 }
 
-/// The error that a script has thrown.
+/// An error thrown by a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Thrown {
-    /// Its code, if it has one.
+    /// The error's `code` property, if it is a string.
     pub code: Option<String>,
-    /// Its message.
+    /// The error's name and message, as `name: message`.
     pub message: String,
 }
 
@@ -36,8 +36,8 @@ impl fmt::Display for Thrown {
     }
 }
 
-/// Runs the body of an asynchronous function, and gives its result. It runs in the page's own realm, since a driver's scripts
-/// may have another one, with an `Object` and a `Uint8Array` of its own.
+/// Runs the body of an async function, and returns its result. The function is created in the page's realm, because a
+/// driver may run scripts in another, with its own `Object` and `Uint8Array`.
 const PERFORM: &str = r#"
     const [body, given, done] = arguments;
     const AsyncFunction = window.eval("(async () => {}).constructor");
@@ -48,11 +48,11 @@ const PERFORM: &str = r#"
     );
 "#;
 
-/// Waits for the bare page's script: Chromium's driver may be done with loading a moment before that has run.
+/// Waits for the script of `bare.html`. Chromium's driver can report the page as loaded just before that has run.
 const READY: &str =
     "for (let n = 0; !window.enter && n < 1000; n++) await new Promise((later) => setTimeout(later, 10));";
 
-/// Describes a page in which a script did not end: its errors, its view of the cluster, and the origin's Web Locks.
+/// Collects diagnostics after a script timed out: the page's errors, its cluster status, and the origin's Web Locks.
 const DESCRIBE: &str = r#"
     const { held, pending } = await navigator.locks.query();
     const names = (locks) => locks.map(({ name, mode, clientId }) => `${name} ${mode} ${clientId}`);
@@ -61,17 +61,17 @@ const DESCRIBE: &str = r#"
     return { errors: window.errors, status, put, held: names(held), pending: names(pending) };
 "#;
 
-/// Joins a cluster.
+/// Joins a cluster, and stores it in the page's global `cluster`.
 const ENTER: &str = "await enter(given.name, given.options)";
 
-/// Ends with nothing once an element shows a text, or later with what it shows.
+/// Returns `null` once an element's text has the expected prefix, or the actual text after a timeout.
 const SHOWS: &str = r#"
     const [what, text, done] = arguments;
     const end = Date.now() + 55000;
     const look = () => {
         const shown = document.querySelector(what)?.textContent.trim();
         if (shown?.startsWith(text)) done(null);
-        else if (Date.now() > end) done(shown ?? "it is not there");
+        else if (Date.now() > end) done(shown ?? "no such element");
         else setTimeout(look, 30);
     };
     look();
@@ -84,12 +84,12 @@ impl Tab {
         Self { browser, window, url, calls: Cell::new(0) }
     }
 
-    /// Its address, whose end no other tab's address has.
+    /// The URL that the tab was opened with, plus a fragment that is unique to the tab.
     pub fn url(&self) -> String {
         self.url.clone()
     }
 
-    /// Goes to an address, and waits until the page is loaded.
+    /// Navigates to `url`, and waits for the page to load.
     #[track_caller]
     pub fn go(&self, url: &str) {
         if !site::leaves_no_trace(url) {
@@ -99,27 +99,27 @@ impl Tab {
         self.browser.drive(async |session| session.goto(url).await);
     }
 
-    /// Reloads its page.
+    /// Reloads the page.
     #[track_caller]
     pub fn reload(&self) {
         self.browser.switch(&self.window);
         self.browser.drive(async |session| session.refresh().await);
     }
 
-    /// Goes back to the page before.
+    /// Navigates back in the tab's history.
     #[track_caller]
     pub fn back(&self) {
         self.browser.switch(&self.window);
         self.browser.drive(async |session| session.back().await);
     }
 
-    /// Shows it, and so hides all others of the window.
+    /// Brings the tab to the front, which hides the window's other tabs.
     #[track_caller]
     pub fn show(&self) {
         self.browser.switch(&self.window);
     }
 
-    /// Clicks on the element of a CSS selector. Like a user, it waits while that is hidden.
+    /// Clicks the element that matches a CSS selector, retrying while it is hidden.
     #[track_caller]
     pub fn click(&self, what: &str) {
         self.browser.switch(&self.window);
@@ -135,19 +135,19 @@ impl Tab {
         });
     }
 
-    /// Replaces the text of a field, key by key.
+    /// Clears the field that matches a CSS selector, and types `text` into it.
     #[track_caller]
     pub fn fill(&self, field: &str, text: &str) {
         self.browser.switch(&self.window);
         self.browser.drive(async |session| {
             let field = session.find(By::Css(field)).await?;
             field.clear().await?;
-            // WebKit's driver refuses to send nothing.
+            // WebKit's driver rejects an empty key sequence.
             if text.is_empty() { Ok(()) } else { field.send_keys(text).await }
         });
     }
 
-    /// Presses keys where the focus is.
+    /// Sends key presses to the focused element.
     #[track_caller]
     pub fn press(&self, keys: impl Into<TypingData>) {
         self.browser.switch(&self.window);
@@ -155,7 +155,8 @@ impl Tab {
         self.browser.drive(async |session| session.active_element().await?.send_keys(keys).await);
     }
 
-    /// Waits until the element of a selector has a text that begins so. Works in pages whose policy forbids `eval`, too.
+    /// Waits until the text of the element that matches the selector `what` starts with `text`. This also works in
+    /// pages whose Content Security Policy forbids `eval`.
     #[track_caller]
     pub fn shows(&self, what: &str, text: &str) {
         self.browser.switch(&self.window);
@@ -168,22 +169,22 @@ impl Tab {
                 }
                 result => result?.convert(),
             });
-        assert_eq!(seen, Json::Null, "{what} was to show {text:?}");
+        assert_eq!(seen, Json::Null, "expected {what} to show {text:?}");
     }
 
-    /// Closes it.
+    /// Closes the tab.
     #[track_caller]
     pub fn close(self) {
         self.browser.close(&self.window);
     }
 
-    /// Makes its process crash, without a goodbye.
+    /// Crashes the tab's process, so that no unload handler runs.
     #[track_caller]
     pub fn crash(self) {
         self.browser.crash(&self.window, &self.url);
     }
 
-    /// Has Chromium freeze the page, or let it go on.
+    /// Freezes or resumes the page. Chromium only.
     #[track_caller]
     pub fn freeze(&self, frozen: bool) {
         self.devtools(
@@ -192,20 +193,20 @@ impl Tab {
         );
     }
 
-    /// Gives Chromium a command of its DevTools Protocol.
+    /// Sends a DevTools Protocol command. Chromium only.
     #[track_caller]
     pub fn devtools(&self, command: &str, parameters: Json) -> Json {
         self.browser.switch(&self.window);
         self.browser.drive(async |session| session.cdp().send_raw(command, parameters).await)
     }
 
-    /// Has the browser drop its page, as it does to save memory.
+    /// Discards the page, as a browser does to save memory.
     #[track_caller]
     pub fn discard(self) {
         self.browser.discard(&self.url);
     }
 
-    /// Closes the dialog that the page shows, and for which it waits.
+    /// Waits for a modal dialog, such as an `alert`, and accepts it.
     #[track_caller]
     pub fn close_dialog(&self) {
         self.browser.switch(&self.window);
@@ -213,7 +214,7 @@ impl Tab {
         self.browser.drive(async |session| {
             loop {
                 match session.accept_alert().await {
-                    // Firefox takes a while to show a dialog for which the page already waits.
+                    // In Firefox, the dialog appears some time after the page has blocked on it.
                     Err(error) if matches!(error.as_inner(), NoSuchAlert(_)) && Instant::now() < end => {}
                     result => return result,
                 }
@@ -221,7 +222,7 @@ impl Tab {
         });
     }
 
-    /// Runs the body of an asynchronous function, which has `given`, and waits for its end.
+    /// Runs `body` as an async function with the parameter `given`, and waits for its result or its error.
     #[track_caller]
     pub fn attempt(&self, body: &str, given: Json) -> Result<Json, Thrown> {
         self.browser.switch(&self.window);
@@ -233,7 +234,7 @@ impl Tab {
             Ok(ended) => ended.json().clone(),
             Err(error) => {
                 let page = perform(DESCRIBE, Json::Null).map(|page| format!("{:#}", page.json()));
-                panic!("`{body}` did not end: {error}\n{}", page.unwrap_or_else(|error| error.to_string()))
+                panic!("`{body}` did not return: {error}\n{}", page.unwrap_or_else(|error| error.to_string()))
             }
         };
         match ended.get("value") {
@@ -254,22 +255,22 @@ impl Tab {
         }
     }
 
-    /// Like [`run_with`](Self::run_with), with nothing given.
+    /// Like [`run_with`](Self::run_with), without an argument.
     #[track_caller]
     pub fn run(&self, body: &str) -> Json {
         self.run_with(body, Json::Null)
     }
 
-    /// The error that the body throws.
+    /// Asserts that `body` throws, and returns the error.
     #[track_caller]
     pub fn throws(&self, body: &str) -> Thrown {
         match self.attempt(body, Json::Null) {
-            Ok(value) => panic!("`{body}` was to throw, and returned {value}"),
+            Ok(value) => panic!("`{body}` should have thrown, but returned {value}"),
             Err(thrown) => thrown,
         }
     }
 
-    /// Runs the body of an asynchronous function, and does not wait for its end.
+    /// Starts `body` as an async function, without waiting for its result.
     #[track_caller]
     pub fn start(&self, body: &str) -> Call<'_> {
         let id = self.calls.replace(self.calls.get() + 1);
@@ -280,34 +281,34 @@ impl Tab {
         Call { tab: self, id }
     }
 
-    /// Waits until the bare page has loaded the package.
+    /// Waits until `bare.html` has loaded the package.
     #[track_caller]
     pub fn ready(&self) {
         self.run(READY);
     }
 
-    /// Joins a cluster, with options as they are in JavaScript.
+    /// Calls the package's `join`, and stores the result in the page's global `cluster`.
     #[track_caller]
     pub fn join(&self, name: &str, options: Json) {
         self.run_with(&format!("{READY} {ENTER}"), json!({ "name": name, "options": options }));
     }
 
-    /// The code of the error with which joining, or the first call after it, fails.
+    /// Asserts that `join` or the first call after it fails, and returns the error's code.
     #[track_caller]
     pub fn thrown_by_joining(&self, name: &str, options: Json) -> Option<String> {
         let given = json!({ "name": name, "options": options });
         self.attempt(&format!("{READY} {ENTER}; await cluster.get('anything')"), given)
-            .expect_err("it was to be refused")
+            .expect_err("joining should have failed")
             .code
     }
 
-    /// Its seat, if it has one.
+    /// The tab's seat, if it has one.
     #[track_caller]
     pub fn seat(&self) -> Option<u64> {
         self.run("return cluster.seat").as_u64()
     }
 
-    /// Waits until its status shows so many seats that are up.
+    /// Waits until the tab's status reports exactly `seats` connected seats, including its own.
     #[track_caller]
     pub fn up(&self, seats: usize) {
         self.run_with(
@@ -317,13 +318,13 @@ impl Tab {
         );
     }
 
-    /// Waits until it has a seat. A tab that gives one up may take longer than `join` waits.
+    /// Waits until the tab has a seat. Another tab's handover can take longer than `join` waits.
     #[track_caller]
     pub fn gets_a_seat(&self) {
         self.run("if (!cluster.seat) await until(cluster.statuses(), () => cluster.seat)");
     }
 
-    /// Waits until it has that seat.
+    /// Waits until the tab has `seat`.
     #[track_caller]
     pub fn sits(&self, seat: u64) {
         self.run_with(
@@ -332,38 +333,38 @@ impl Tab {
         );
     }
 
-    /// Puts, and gives the value that was chosen.
+    /// Calls `cluster.put`, and returns its result.
     #[track_caller]
     pub fn put(&self, key: &str, value: Json) -> Json {
         self.run_with("return cluster.put(given.key, given.value)", json!({ "key": key, "value": value }))
     }
 
-    /// The value that was chosen, or null.
+    /// Calls `cluster.get`, and returns its result, or null for a vacant key.
     #[track_caller]
     pub fn get(&self, key: &str) -> Json {
         self.run_with("return cluster.get(given)", json!(key))
     }
 }
 
-/// A script that runs in a tab.
+/// A script that [`Tab::start`] has started.
 pub struct Call<'a> {
     tab: &'a Tab,
     id: u32,
 }
 
 impl Call<'_> {
-    /// Waits for its end.
+    /// Waits for the script's result or its error.
     #[track_caller]
     pub fn attempt(self) -> Result<Json, Thrown> {
         self.tab.attempt("return calls.get(given)", json!(self.id))
     }
 
-    /// Waits for its end, which must not be an error.
+    /// Waits for the script's result, and panics if it throws.
     #[track_caller]
     pub fn end(self) -> Json {
         match self.attempt() {
             Ok(value) => value,
-            Err(thrown) => panic!("what was started threw {thrown}"),
+            Err(thrown) => panic!("the script threw {thrown}"),
         }
     }
 }
