@@ -1,5 +1,5 @@
-//! The browser's sockets, with native nodes at the other end. Listeners have to be there, so these tests run when they
-//! are asked for:
+//! Tests the browser's WebSockets against native nodes. They are ignored by default, because they need the listeners of
+//! the example `echo`:
 //!
 //! ```sh
 //! cargo run -p paxoskv-transport-ws --example echo &
@@ -7,7 +7,7 @@
 //!   cargo test -p paxoskv-transport-ws --target wasm32-unknown-unknown --test browser -- --include-ignored
 //! ```
 #![cfg(target_family = "wasm")]
-#![allow(clippy::unwrap_used)] // a test that cannot go on has failed
+#![allow(clippy::unwrap_used)] // A panic fails the test.
 
 use std::future::{Future, poll_fn};
 use std::time::Duration;
@@ -72,7 +72,7 @@ async fn event(sockets: &mut Sockets) -> Event {
 async fn up(sockets: &mut Sockets) -> LinkId {
     match event(sockets).await {
         Event::Up { link, dialed: true, attested: false } => link,
-        other => panic!("a link was to come up, but {other:?} came"),
+        other => panic!("expected a link, got {other:?}"),
     }
 }
 
@@ -172,7 +172,7 @@ async fn a_link_that_this_side_closes_is_down_and_what_was_sent_goes_out() {
     }
 }
 
-/// Two that cannot listen, linked to a node in the middle: the first is reached through that by the second.
+/// Two nodes that cannot listen connect through a relay: `behind` waits at the relay, and `other` dials it there.
 async fn meet(secret: Option<&str>, address: &str) {
     let secret = || secret.map(|text| Secret::new(text.as_bytes()).unwrap());
     let mut behind = WebSockets::new(secret(), Clock).wait_at_relays();
@@ -183,7 +183,7 @@ async fn meet(secret: Option<&str>, address: &str) {
     let come = async |sockets: &mut Sockets, wanted: bool| loop {
         match event(sockets).await {
             Event::Up { link, dialed, .. } if dialed == wanted => return link,
-            // It may have dialed before the other waited.
+            // The dial can reach the relay before `behind` is waiting there.
             Event::Unreachable { .. } => {}
             other => panic!("{other:?}"),
         }
@@ -202,7 +202,7 @@ async fn meet(secret: Option<&str>, address: &str) {
         Event::Down { link, reason, .. } => assert!(link == here && reason.contains("just so"), "{reason}"),
         other => panic!("{other:?}"),
     }
-    // It waits again, and is dialed again.
+    // `behind` waits at the relay again, and `other` redials.
     futures::join!(come(&mut behind, false), come(&mut other, true));
 }
 

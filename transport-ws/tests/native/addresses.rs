@@ -1,4 +1,4 @@
-//! The addresses of a node are those at which others can reach it, and a node does not dial itself.
+//! A node advertises the addresses at which others can reach it, and does not dial itself.
 
 use crate::help::*;
 
@@ -26,7 +26,7 @@ async fn a_listener_on_all_addresses_has_those_that_were_used() {
     everywhere.up().await;
     assert_eq!(everywhere.transport.addresses(), [format!("ws://127.0.0.1:{port}")]);
 
-    // The other end of this machine's loopback network, from a link that this side dials.
+    // An outgoing link to another loopback address adds no address, because its local end is already known.
     let mut there = Node::listening_at("127.0.0.2:0".parse().unwrap(), quick()).await;
     link(&mut everywhere, &mut there).await;
     assert_eq!(everywhere.transport.addresses().len(), 1, "Linux dials 127.0.0.2 from 127.0.0.1");

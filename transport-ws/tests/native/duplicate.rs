@@ -1,5 +1,5 @@
-//! A link that was closed because the node has another one is not dialed again while that is up, and at once when it
-//! goes down; on whichever side that was decided.
+//! A link that either side closes as a duplicate is not redialled while the kept link is up. It is redialled
+//! immediately when that goes down.
 
 use crate::help::*;
 
@@ -9,7 +9,7 @@ use paxoskv_core::Transport;
 use paxoskv_core::transport::CloseReason;
 use paxoskv_transport_ws::WsConfig;
 
-/// Long pauses, so that only "at once" is quick enough.
+/// Backoffs so long that only an immediate redial can pass the tests.
 fn patient() -> WsConfig {
     limited(|link| {
         link.backoff_start = Duration::from_secs(60);

@@ -1,4 +1,4 @@
-//! Frames come through both ways, whole and in order, with and without a secret.
+//! Frames arrive intact and in order in both directions, with and without a secret.
 
 use crate::help::*;
 
@@ -57,7 +57,7 @@ async fn the_secret_and_the_frames_cannot_be_read_on_the_way() {
     let config = WsConfig { secret: secret("squeamish ossifrage"), ..quick() };
     let mut a = Node::dialing(config.clone());
     let mut b = Node::listening(config).await;
-    // A node on the way keeps all that goes from the dialer to the listener.
+    // A proxy records all traffic from the dialler to the listener.
     let tap = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = tap.local_addr().unwrap().to_string();
     let to = b.at;
@@ -80,7 +80,7 @@ async fn the_secret_and_the_frames_cannot_be_read_on_the_way() {
     assert_eq!(b.frame().await.1, b"the magic words".repeat(4));
     drop(a);
     let recorded = recorded.await.unwrap();
-    // The client masks what it sends with a key that is sent along.
+    // A WebSocket client masks its frames, with a key that is part of each frame.
     let unmasked = unmask(&recorded);
     assert!(unmasked.starts_with(b"PXKV"), "the tap works");
     for words in ["magic", "squeamish"] {
@@ -91,7 +91,7 @@ async fn the_secret_and_the_frames_cannot_be_read_on_the_way() {
     }
 }
 
-/// The payloads of short masked frames after an HTTP request.
+/// Unmasks and concatenates the payloads of the short frames that follow the HTTP request.
 fn unmask(recorded: &[u8]) -> Vec<u8> {
     let head = recorded.windows(4).position(|window| window == b"\r\n\r\n").unwrap() + 4;
     let (mut rest, mut payloads) = (&recorded[head..], Vec::new());

@@ -1,4 +1,4 @@
-//! What was sent before a link was closed still arrives, then the goodbye; Down comes once on each side.
+//! Frames sent before a link is closed arrive before its close reason. Each side reports `Down` exactly once.
 
 use crate::help::*;
 
@@ -14,18 +14,18 @@ async fn the_last_frames_arrive_before_the_goodbye() {
     let mut a = Node::dialing(config.clone());
     let mut b = Node::listening(config).await;
     let (a_link, b_link) = link(&mut a, &mut b).await;
-    // More than sockets hold by themselves.
+    // More than the socket buffers can hold.
     for n in 0..100_u8 {
         a.transport.send(a_link, vec![n; 150_000]);
     }
     a.transport.close(a_link, CloseReason::Leaving);
     a.transport.send(a_link, b"too late".to_vec());
     a.flush().await;
-    drop(a); // The process ends.
+    drop(a); // As if the process exited.
     for n in 0..100_u8 {
         assert_eq!(b.event().await, Event::Frame { link: b_link, bytes: vec![n; 150_000] });
     }
-    let Event::Down { link, reason, .. } = b.event().await else { panic!("the link was to go down next") };
+    let Event::Down { link, reason, .. } = b.event().await else { panic!("expected `Down` next") };
     assert_eq!(link, b_link);
     assert_says(&reason, "the node is leaving");
 }

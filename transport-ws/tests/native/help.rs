@@ -1,4 +1,4 @@
-//! What the tests of the transport have in common: a node that listens on a real socket, and waiting for events.
+//! Shared helpers: a transport on a real socket, whose events a test can wait for.
 
 use std::net::SocketAddr;
 use std::ops::{Deref, DerefMut};
@@ -15,22 +15,22 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tokio_tungstenite::{WebSocketStream, client_async, tungstenite};
 
-/// What the pauses of [`quick`] grow to.
+/// The maximum backoff with [`quick`].
 pub const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 
-/// Quick retries, so that tests need not wait.
+/// A configuration with short retry intervals.
 pub fn quick() -> WsConfig {
     limited(|_| ())
 }
 
-/// Quick retries, and what else the test sets.
+/// Like [`quick`], with link settings that the test adjusts.
 pub fn limited(set: impl FnOnce(&mut LinkSettings)) -> WsConfig {
     let mut link = quick_retries();
     set(&mut link);
     WsConfig { link, ..WsConfig::default() }
 }
 
-/// A node of the transport, and its events.
+/// A transport, and its server if it listens.
 pub struct Node {
     observed: Observed<WsTransport>,
     pub at: SocketAddr,
@@ -72,7 +72,7 @@ impl Node {
         Self { observed: Observed { transport }, at, server: Some(tokio::spawn(serve(listener, route))) }
     }
 
-    /// Only dials.
+    /// A node that does not listen.
     pub fn dialing(config: WsConfig) -> Self {
         let (transport, _) = WsTransport::new(config).unwrap();
         Self { observed: Observed { transport }, at: "0.0.0.0:0".parse().unwrap(), server: None }
@@ -82,7 +82,7 @@ impl Node {
         format!("ws://{}", self.at)
     }
 
-    /// Stops listening, and all links with it; returns when the port is free.
+    /// Closes the listener and all links, and returns the address once its port is free.
     pub async fn stop(mut self) -> SocketAddr {
         if let Some(server) = self.server.take() {
             server.abort();
@@ -92,7 +92,7 @@ impl Node {
     }
 }
 
-/// Links `dialer` to `listener`; each side's name of the link.
+/// Connects `dialer` to `listener`, and returns the link's ID on each side, in that order.
 pub async fn link(dialer: &mut Node, listener: &mut Node) -> (LinkId, LinkId) {
     dialer.transport.dial(&[listener.address()]);
     (dialer.up().await, listener.up().await)

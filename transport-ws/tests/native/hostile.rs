@@ -1,4 +1,4 @@
-//! Bytes are not trusted: whatever an unauthenticated or a broken peer sends costs it the connection, never the node.
+//! Malformed input from an unauthenticated or faulty peer closes that peer's connection, and never harms the node.
 
 use crate::help::*;
 
@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
 
-/// The node still serves members.
+/// Asserts that a member can still connect to the node and send a frame.
 async fn still_serves(b: &mut Node, config: WsConfig) {
     let mut a = Node::dialing(config);
     let (a_link, b_link) = link(&mut a, b).await;
@@ -22,19 +22,19 @@ async fn still_serves(b: &mut Node, config: WsConfig) {
     assert_eq!(b.frame().await, (b_link, b"hello".to_vec()));
 }
 
-/// Reads until the node closes the connection, which it must do.
+/// Asserts that the node closes the connection.
 async fn cut_off(mut tcp: TcpStream) {
     let mut answered = Vec::new();
     let _ = timeout(PATIENCE, tcp.read_to_end(&mut answered))
         .await
-        .expect("the node was to close the connection");
+        .expect("the node should close the connection");
 }
 
 async fn client(at: std::net::SocketAddr) -> WebSocketStream<TcpStream> {
     upgraded(at).await.unwrap()
 }
 
-/// The code with which the node closes; none if it just goes.
+/// Waits for the node to close the connection, and returns the close code if it sent one.
 async fn closed(socket: &mut WebSocketStream<TcpStream>) -> Option<u16> {
     let ended = async {
         loop {
@@ -45,7 +45,7 @@ async fn closed(socket: &mut WebSocketStream<TcpStream>) -> Option<u16> {
             }
         }
     };
-    timeout(PATIENCE, ended).await.expect("the node was to close the connection")
+    timeout(PATIENCE, ended).await.expect("the node should close the connection")
 }
 
 fn preface(secret: bool) -> Vec<u8> {
@@ -145,14 +145,14 @@ async fn a_recorded_handshake_does_not_bring_up_a_link() {
     let mut socket = client(b.at).await;
     socket.send(Message::binary(mine.clone())).await.unwrap();
     let Message::Binary(theirs) = socket.next().await.unwrap().unwrap() else { panic!("the node's preface") };
-    // What a holder of the secret would send; the rest of its state cannot be recorded.
+    // Replay a member's first message. An eavesdropper lacks the keys to complete the handshake.
     let mut recorded = Handshake::new(&key.unwrap(), true, &mine, &theirs).unwrap();
     socket.send(Message::binary(recorded.write().unwrap())).await.unwrap();
     socket.next().await.unwrap().unwrap();
     socket.send(Message::binary(noise(5, 17))).await.unwrap();
     assert_eq!(closed(&mut socket).await, Some(4003));
     let first = b.event().await;
-    assert!(matches!(first, Event::Unreachable { refused: true, .. }), "no link came up: {first:?}");
+    assert!(matches!(first, Event::Unreachable { refused: true, .. }), "expected a refusal: {first:?}");
 }
 
 #[tokio::test]
@@ -160,7 +160,7 @@ async fn changed_bytes_on_an_encrypted_link_take_it_down() {
     let config = WsConfig { secret: secret("a secret"), ..quick() };
     let mut a = Node::dialing(config.clone());
     let mut b = Node::listening(config).await;
-    // A node on the way flips a bit in the first long frame.
+    // A proxy flips a bit in the first long frame.
     let tap = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = tap.local_addr().unwrap().to_string();
     let to = b.at;
@@ -185,7 +185,7 @@ async fn changed_bytes_on_an_encrypted_link_take_it_down() {
     let b_link = b.up().await;
     a.transport.send(a_link, vec![0; 20_000]);
     let next = b.event().await;
-    let Event::Down { link, reason, .. } = next else { panic!("the frame was to be refused: {next:?}") };
+    let Event::Down { link, reason, .. } = next else { panic!("expected `Down`, got {next:?}") };
     assert_eq!(link, b_link);
     assert_says(&reason, "could not be decrypted");
 }
@@ -213,7 +213,7 @@ async fn text_and_garbage_on_a_link_take_it_down_and_pings_are_answered() {
 
 #[tokio::test]
 async fn a_listener_that_is_none_is_unreachable() {
-    // Garbage, silence, and another web server, where a node is dialed.
+    // The dialled server sends garbage, nothing, or an ordinary HTTP response.
     let answers: [&[u8]; 5] = [
         b"\0\x01garbage\r\n\r\n",
         b"",
@@ -234,7 +234,7 @@ async fn a_listener_that_is_none_is_unreachable() {
         let mut a = Node::dialing(config);
         a.transport.dial(&[address]);
         let next = a.event().await;
-        // Nor is it a refusal, which only a node can speak.
+        // Only a real node's reply counts as a refusal.
         assert!(matches!(next, Event::Unreachable { refused: false, .. }), "{next:?}");
     }
 }

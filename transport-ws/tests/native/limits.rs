@@ -1,4 +1,4 @@
-//! What is over a limit costs its sender the link or is dropped, and nothing waits without bounds.
+//! Exceeding a limit drops the frame or closes the link, and every queue and wait is bounded.
 
 use crate::help::*;
 
@@ -18,7 +18,7 @@ async fn over_the_limit(limit: usize, secret: Option<paxoskv_transport_ws::Secre
     let (a_link, b_link) = link(&mut a, &mut b).await;
     a.transport.send(a_link, vec![1; limit]);
     a.transport.send(a_link, vec![2; limit + 1]);
-    assert_eq!(b.frame().await.1.len(), limit, "at the limit it is still good");
+    assert_eq!(b.frame().await.1.len(), limit, "a frame at the limit is accepted");
     assert_says(&b.down(b_link).await, "over the limit");
     assert_says(&a.down(a_link).await, "over the limit");
 }
@@ -49,7 +49,7 @@ async fn a_frame_over_the_own_limit_is_not_sent() {
 #[tokio::test]
 async fn a_slow_peers_queue_drops_and_its_link_recovers() {
     let mut a = Node::dialing(limited(|link| link.queue_bytes = 1 << 20));
-    // The listener's core does not look, so the socket fills up.
+    // Nothing polls the listener's events, so the socket fills up.
     let mut b = Node::listening(limited(|link| link.inbound_bytes = 1 << 16)).await;
     let (a_link, b_link) = link(&mut a, &mut b).await;
     let frame = |n: u32| [n.to_be_bytes().to_vec(), vec![0; 60_000]].concat();
@@ -57,12 +57,12 @@ async fn a_slow_peers_queue_drops_and_its_link_recovers() {
     while a.transport.outstanding().dropped() < 100 {
         a.transport.send(a_link, frame(sent));
         sent += 1;
-        assert!(sent < 10_000, "600 MB wait somewhere");
+        assert!(sent < 10_000, "600 MB are buffered without a drop");
         if sent % 10 == 0 {
             tokio::task::yield_now().await;
         }
     }
-    // Now it looks again: what was not dropped comes, in order, and later frames as well.
+    // Once the listener is polled, the frames that were not dropped arrive in order, and so do later ones.
     let dropped = a.transport.outstanding().dropped();
     let mut last = None;
     for _ in 0..u64::from(sent) - dropped {
@@ -101,7 +101,7 @@ async fn closing_and_flushing_take_bounded_time_where_the_peer_does_not_read() {
     peer.close();
 }
 
-/// Upgrades, says its preface, and reads no more.
+/// A peer that accepts the upgrade, sends a preface, and then stops reading.
 async fn mute_peer() -> (tokio::sync::mpsc::Receiver<()>, String) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
@@ -129,7 +129,7 @@ async fn there_are_only_so_many_handshakes_at_a_time_and_each_ends() {
     }
     let refused = upgraded(b.at).await.unwrap_err();
     assert_says(&refused.to_string(), "503 Service Unavailable");
-    // A node that retries comes in once the silent ones were cut off.
+    // A node that retries connects once the silent connections have timed out.
     let mut a = Node::dialing(quick());
     link(&mut a, &mut b).await;
 }
@@ -140,7 +140,7 @@ async fn a_client_that_sends_requests_and_reads_no_answer_is_cut_off() {
     let mut tcp = raw(b.at).await;
     let requests = "GET /ws HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".repeat(1000);
     let sending = async { while tcp.write_all(requests.as_bytes()).await.is_ok() {} };
-    tokio::time::timeout(PATIENCE, sending).await.expect("the node was to close the connection");
+    tokio::time::timeout(PATIENCE, sending).await.expect("the node should close the connection");
 }
 
 #[tokio::test]
@@ -165,7 +165,7 @@ async fn there_are_only_so_many_links() {
 
 #[tokio::test]
 async fn an_unauthenticated_peer_cannot_send_much() {
-    // Pings are part of no handshake, and each is answered: only their bytes count.
+    // Pings do not advance the handshake, and each gets a pong, so only the limit on bytes can stop them.
     let patient = limited(|link| link.handshake_timeout = PATIENCE * 10);
     let b = Node::listening(patient).await;
     let mut socket = upgraded(b.at).await.unwrap();
@@ -173,7 +173,7 @@ async fn an_unauthenticated_peer_cannot_send_much() {
         let _ = socket.send(Message::Ping(Bytes::from(vec![0; 125]))).await;
     }
     let ended = async { while let Some(Ok(_)) = socket.next().await {} };
-    tokio::time::timeout(PATIENCE, ended).await.expect("the peer was to be cut off");
+    tokio::time::timeout(PATIENCE, ended).await.expect("the node should disconnect the peer");
 }
 
 #[tokio::test]

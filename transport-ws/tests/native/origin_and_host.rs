@@ -1,4 +1,4 @@
-//! Web pages of others, and names that only seem to be this machine's, are turned away with a reason.
+//! Cross-origin pages and DNS rebinding are rejected with a reason.
 
 use crate::help::*;
 
@@ -70,7 +70,7 @@ async fn a_name_that_was_rebound_to_this_machine_is_turned_away() {
     let node = node().await;
     let port = node.at.port();
     let host = format!("evil.example:{port}");
-    // The page and the host agree: that is what rebinding looks like.
+    // With DNS rebinding, `Origin` matches `Host`.
     is_turned_away(
         &node,
         &host,
@@ -78,7 +78,7 @@ async fn a_name_that_was_rebound_to_this_machine_is_turned_away() {
         "is not allowed: use the node's IP address",
     )
     .await;
-    // Another node, which says no origin, may call this machine by any name.
+    // Another node sends no `Origin`, and may use any host name.
     comes_in(&node, "node-2:7401", None).await;
 }
 

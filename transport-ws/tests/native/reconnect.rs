@@ -1,4 +1,4 @@
-//! An address is dialed until a node is there, and again when the link is down.
+//! An address is redialled until it connects, and again whenever its link goes down.
 
 use crate::help::*;
 
@@ -12,7 +12,7 @@ async fn the_link_comes_back_when_the_listener_does() {
     let (first, _) = link(&mut a, &mut b).await;
     let at = b.stop().await;
     a.down(first).await;
-    // Meanwhile no node is there, which is reported and is no refusal.
+    // While the listener is down, the address is reported as unreachable, not as refusing.
     let (address, refused) = a
         .until(|event| match event {
             Event::Unreachable { address, refused, .. } => Some((address.clone(), *refused)),
@@ -23,7 +23,7 @@ async fn the_link_comes_back_when_the_listener_does() {
 
     let mut b = Node::listening_at(at, quick()).await;
     let second = a.up().await;
-    assert_ne!(first, second, "a link's name is used once");
+    assert_ne!(first, second, "link IDs are never reused");
     let b_link = b.up().await;
     b.transport.send(b_link, b"back".to_vec());
     assert_eq!(a.frame().await, (second, b"back".to_vec()));
@@ -81,7 +81,7 @@ async fn an_address_that_is_this_node_is_dialed_once_only() {
     a.nothing_for(LONGEST_PAUSE * 4).await;
 }
 
-/// One name may stand for all nodes, and leads elsewhere another time.
+/// A DNS name can cover all nodes, and resolve to a different one next time.
 #[tokio::test]
 async fn a_name_that_led_to_this_node_is_dialed_again() {
     let mut a = Node::dialing(quick());
@@ -92,7 +92,7 @@ async fn a_name_that_led_to_this_node_is_dialed_again() {
     a.transport.close(a_link, CloseReason::Itself);
     a.down(a_link).await;
     let a_link = a.up().await;
-    // The other end may be the one that finds out.
+    // Either end can detect the connection to itself.
     let b_link = b.up().await;
     b.transport.close(b_link, CloseReason::Itself);
     a.down(a_link).await;
@@ -117,7 +117,7 @@ async fn an_address_that_never_answers_makes_room_for_another() {
     a.transport.dial(&[gone.to_string()]);
     a.transport.dial(&[b.address()]);
     for _ in 0..9 {
-        // Only the first address is dialed, until it has failed often.
+        // Only the first address is dialled, until it has failed often enough to be evicted.
         a.until(|event| match event {
             Event::Unreachable { address, .. } if *address == format!("ws://{gone}") => Some(()),
             other => panic!("{other:?}"),
@@ -127,7 +127,7 @@ async fn an_address_that_never_answers_makes_room_for_another() {
     link(&mut a, &mut b).await;
 }
 
-/// Members that are somewhere else each time they start leave addresses behind, which must not cost the others theirs.
+/// Members whose address changes at each start leave dead addresses behind, which must not evict older ones.
 #[tokio::test]
 async fn of_those_that_never_answer_the_latest_makes_room() {
     let (first, second) = (Node::listening(quick()).await, Node::listening(quick()).await);
@@ -135,7 +135,7 @@ async fn of_those_that_never_answer_the_latest_makes_room() {
     let (first, second) = (first.stop().await, second.stop().await);
     let mut a = Node::dialing(limited(|link| link.max_addresses = 2));
     a.transport.dial(&[first.to_string()]);
-    // It fails more often than the other.
+    // The older address gets more failures than the newer one.
     for _ in 0..5 {
         a.unreachable().await;
     }
@@ -146,7 +146,7 @@ async fn of_those_that_never_answer_the_latest_makes_room() {
         failures[usize::from(a.unreachable().await.0 != format!("ws://{first}"))] += 1;
     }
     link(&mut a, &mut b).await;
-    // A failure of the other may still be reported.
+    // A failure of the evicted address can still be queued.
     let mut last = String::new();
     for _ in 0..5 {
         last = a.unreachable().await.0;
@@ -154,7 +154,7 @@ async fn of_those_that_never_answer_the_latest_makes_room() {
     assert_eq!(last, format!("ws://{first}"));
 }
 
-/// However often it failed before.
+/// A connected address is not evicted, however often it failed earlier.
 #[tokio::test]
 async fn an_address_that_is_linked_makes_no_room() {
     let at = Node::listening(quick()).await.stop().await;

@@ -1,4 +1,4 @@
-//! Nodes with different secrets, or of which only one has a secret, turn each other away; both sides get the reason.
+//! Nodes refuse each other if their secrets differ, or only one has a secret. Both sides report the reason.
 
 use crate::help::*;
 
@@ -6,20 +6,20 @@ use paxoskv_core::Transport;
 use paxoskv_core::transport::Event;
 use paxoskv_transport_ws::{Secret, WsConfig};
 
-/// The reasons that the dialer and the listener get.
+/// Returns the reasons for the refusal that the dialler and the listener report.
 async fn refused(dialers: Option<Secret>, listeners: Option<Secret>) -> (String, String) {
     let mut a = Node::dialing(WsConfig { secret: dialers, ..quick() });
     let mut b = Node::listening(WsConfig { secret: listeners, ..quick() }).await;
     a.transport.dial(&[b.address()]);
     let Event::Unreachable { address, reason: at_dialer, refused: true } = a.event().await else {
-        panic!("the dialer was to be refused first")
+        panic!("the dialler's first event should be a refusal")
     };
     assert_eq!(address, b.address());
     let Event::Unreachable { address, reason: at_listener, refused: true } = b.event().await else {
-        panic!("the listener was to refuse first")
+        panic!("the listener's first event should be a refusal")
     };
     assert_eq!(address, "", "the listener does not know where the dialer listens");
-    // It is tried again.
+    // The dialler retries.
     assert_eq!(a.refusal().await.0, b.address());
     (at_dialer, at_listener)
 }

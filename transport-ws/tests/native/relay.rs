@@ -1,4 +1,4 @@
-//! Nodes that cannot listen reach one another through one that does, and that cannot read what it carries.
+//! Nodes that cannot listen connect through a relay, which cannot read their frames.
 
 use crate::help::*;
 
@@ -18,7 +18,7 @@ fn waiting(of: &str) -> WsConfig {
     WsConfig { wait_at_relays: true, secret: secret(of), ..quick() }
 }
 
-/// One in the middle, and one that waits there and is linked to it.
+/// Returns a relay, and a node that is connected to it and waits there for relayed links.
 async fn relayed() -> (Node, Node) {
     let mut middle = Node::listening(WsConfig { secret: secret("s"), ..quick() }).await;
     let mut behind = Node::dialing(waiting("s"));
@@ -39,13 +39,13 @@ async fn frames_of_any_length_come_through_both_ways() {
         behind.transport.send(here, frame.clone());
         assert_eq!(other.frame().await, (there, frame));
     }
-    // The core of the one in the middle is notified of nothing.
+    // The relay's own transport reports no events for relayed traffic.
     middle.nothing_for(Duration::from_millis(50)).await;
 
     other.transport.close(there, CloseReason::Refused("not this one".into()));
     assert_says(&behind.down(here).await, "not this one");
     other.down(there).await;
-    // It waits again, and is dialed again.
+    // `behind` waits at the relay again, and `other` redials.
     other.up().await;
     behind.up().await;
 }
@@ -104,7 +104,7 @@ async fn a_node_that_does_not_wait_yet_is_dialed_until_it_does() {
     let mut middle = Node::listening(quick()).await;
     let mut behind = Node::dialing(WsConfig { wait_at_relays: true, ..quick() });
     let mut other = Node::dialing(quick());
-    // It tells where it will be reached before it is there.
+    // Any dial makes `behind` advertise its relay name, even before it has reached a relay.
     behind.transport.dial(&["127.0.0.1:1".into()]);
     let name = behind.transport.addresses()[0].rsplit('/').next().unwrap().to_owned();
     other.transport.dial(&[format!("{}/ws/relay/{name}", middle.address())]);
@@ -132,14 +132,14 @@ async fn only_so_many_nodes_may_wait() {
     let mut other = Node::dialing(quick());
     other.transport.dial(&first.transport.addresses());
     other.up().await;
-    // The only place is taken by that link, so no other node may wait, and the answer says so.
+    // That link takes the only slot, so another node's request to wait is rejected with the reason.
     let name = Name::new([1; 16], None);
     let mut second = Node::dialing(quick());
     second.transport.dial(&[format!("{}/ws/relay/{name}/wait", middle.address())]);
     assert_says(&second.unreachable().await.1, "relay has no free slots");
 }
 
-/// Passes on what it reads, until it is frozen: then nothing reaches either end, not even that nothing will come.
+/// Forwards bytes until it is frozen. It then stalls without closing the connection, so neither end is notified.
 async fn pass_on(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut frozen: watch::Receiver<bool>) {
     let mut buffer = vec![0; 1 << 16];
     if *frozen.borrow_and_update() {
@@ -179,9 +179,8 @@ async fn a_node_that_gets_no_pings_any_more_waits_anew() {
     });
     let mut behind = Node::dialing(WsConfig { wait_at_relays: true, ..quick() });
     behind.transport.dial(&[format!("ws://{at}")]);
-    let mut connected =
-        async || timeout(PATIENCE, connections.recv()).await.expect("a connection was to come");
-    // Its link, and where it waits.
+    let mut connected = async || timeout(PATIENCE, connections.recv()).await.expect("another connection");
+    // One connection for the link, and one to wait at the relay.
     connected().await;
     connected().await;
     behind.up().await;

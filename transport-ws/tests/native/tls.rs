@@ -1,4 +1,4 @@
-//! `wss://` addresses are dialed by TLS, and only those whose certificate is trusted are talked to.
+//! `wss://` addresses are dialled over TLS, and connect only if the certificate is trusted.
 
 use crate::help::*;
 
@@ -10,7 +10,7 @@ use paxoskv_transport_ws::{Server, Tls, WsConfig, WsTransport};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use tokio_rustls::TlsAcceptor;
 
-/// A TLS proxy before a node, as people put one there; its port, and its certificate.
+/// Starts a TLS-terminating proxy in front of a node, and returns its port and certificate.
 async fn proxy(to: std::net::SocketAddr) -> (u16, Vec<u8>) {
     let made = rcgen::generate_simple_self_signed(vec!["localhost".to_owned()]).unwrap();
     let certificate = made.cert.der().clone();
@@ -78,7 +78,7 @@ async fn an_unknown_certificate_or_a_wrong_name_does_not() {
         let mut a = Node::dialing(WsConfig { extra_roots: vec![root], ..quick() });
         a.transport.dial(&[format!("wss://{host}:{port}")]);
         let Event::Unreachable { reason, refused, .. } = a.event().await else {
-            panic!("no link was to come up")
+            panic!("the link should not come up")
         };
         assert_says(&reason, "certificate");
         assert!(!refused);
