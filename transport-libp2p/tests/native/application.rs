@@ -137,7 +137,7 @@ impl Application {
         .await
     }
 
-    /// Waits for twenty pings, and returns the behaviour's events until then. No connection may come or go.
+    /// Waits for twenty pings, and returns the behaviour's events until then. Panics on a dial or a closed connection.
     pub async fn pings_on(&mut self) -> Vec<Event> {
         let (mut pings, mut events) = (0, Vec::new());
         self.until(|event| {

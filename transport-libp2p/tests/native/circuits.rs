@@ -19,7 +19,7 @@ struct Relayed {
     ends: [(Observed<Libp2pTransport>, LinkId); 2],
 }
 
-/// The members get no events of their relay client, so they assume the default limits. The rate of circuits has none.
+/// The members get no events from their relay client, so they assume the default limits. Rate limiting is off.
 async fn relayed(max_circuit_bytes: u64) -> Relayed {
     let config =
         relay::Config { max_circuit_bytes, circuit_src_rate_limiters: Vec::new(), ..Default::default() };
@@ -41,7 +41,7 @@ async fn relayed(max_circuit_bytes: u64) -> Relayed {
 }
 
 impl Relayed {
-    /// Sends a frame of many circuits each way at once.
+    /// Sends a frame that spans several circuits, in both directions at once.
     async fn exchange(&mut self) {
         let frame: Vec<u8> = (0..100_000_u32).flat_map(u32::to_be_bytes).collect();
         self.ends.iter_mut().for_each(|(end, link)| end.transport.send(*link, frame.clone()));

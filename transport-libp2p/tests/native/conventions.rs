@@ -1,4 +1,4 @@
-//! The behaviour and the transport's own swarm do what libp2p applications expect of a behaviour and of a peer.
+//! The behaviour and the transport's own swarm follow the conventions that libp2p applications rely on.
 
 use std::time::Duration;
 
@@ -55,7 +55,7 @@ async fn asks_again_when_identify_reports_the_protocol() {
     one.connect(&two.address).await;
     until_declined(&mut one).await;
 
-    // With another secret, the successor's own attempt gives no link that would make the other one needless.
+    // The successor has another secret, so its own attempt cannot create a link that would pre-empt the peer's retry.
     let (successor, mut at_two) = Options { secret: "another", ..Options::default() }.behaviour(two.peer);
     two.tell(|swarm| swarm.behaviour_mut().paxoskv.as_mut().unwrap().replace(successor));
     assert_eq!(at_two.refusal().await.0, "", "the attempt is an incoming one");

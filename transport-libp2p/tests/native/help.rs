@@ -1,4 +1,4 @@
-//! What the tests of the transport have in common: a node that listens on real sockets, and waiting for events.
+//! Shared helpers: a transport on real sockets, whose events a test can wait for.
 
 use std::ops::{Deref, DerefMut};
 use std::time::Duration;
@@ -15,12 +15,12 @@ pub const TCP: &str = "/ip4/127.0.0.1/tcp/0";
 pub const QUIC: &str = "/ip4/127.0.0.1/udp/0/quic-v1";
 pub const WS: &str = "/ip4/127.0.0.1/tcp/0/ws";
 
-/// Quick retries, so that tests need not wait.
+/// A configuration with short retry intervals.
 pub fn quick() -> Libp2pConfig {
     limited(|_| ())
 }
 
-/// Quick retries, and what else the test sets.
+/// Like [`quick`], with link settings that the test adjusts.
 pub fn limited(set: impl FnOnce(&mut LinkSettings)) -> Libp2pConfig {
     let mut link = quick_retries();
     set(&mut link);
@@ -33,7 +33,7 @@ pub fn limited(set: impl FnOnce(&mut LinkSettings)) -> Libp2pConfig {
     }
 }
 
-/// A node of the transport, and its events.
+/// A transport whose events a test can wait for.
 pub struct Node {
     observed: Observed<Libp2pTransport>,
 }
@@ -53,17 +53,17 @@ impl DerefMut for Node {
 }
 
 impl Node {
-    /// Listens on a free port of 127.0.0.1.
+    /// Listens on the multiaddr `on`, such as [`TCP`].
     pub async fn listening(on: &str, config: Libp2pConfig) -> Self {
         Self::dialing(Libp2pConfig { listen: vec![on.into()], ..config }).await
     }
 
-    /// Only dials, unless its settings say otherwise.
+    /// A node that listens only if `config` has listen addresses.
     pub async fn dialing(config: Libp2pConfig) -> Self {
         Self { observed: Observed { transport: Libp2pTransport::new(config).await.unwrap() } }
     }
 
-    /// With its peer id at its end.
+    /// Waits for the node's first address, which ends with its peer ID.
     pub async fn address(&self) -> String {
         timeout(PATIENCE, async {
             loop {
@@ -74,17 +74,17 @@ impl Node {
             }
         })
         .await
-        .expect("it listens")
+        .expect("the node should have an address")
     }
 
-    /// Without its peer id.
+    /// Like [`address`](Self::address), without the peer ID.
     pub async fn way(&self) -> String {
         let address = self.address().await;
         address.split_once("/p2p/").unwrap().0.to_owned()
     }
 }
 
-/// Links `dialer` to `listener`; each side's name of the link.
+/// Connects `dialer` to `listener`, and returns the link's ID on each side, in that order.
 pub async fn link(dialer: &mut Node, listener: &mut Node) -> (LinkId, LinkId) {
     dialer.transport.dial(&[listener.address().await]);
     (dialer.up().await, listener.up().await)

@@ -1,4 +1,4 @@
-//! Links over TCP, QUIC and WebSocket carry frames, end with a reason, and come back.
+//! Links over TCP, QUIC and WebSocket carry frames, close with a reason, and reconnect.
 
 use crate::help::*;
 
@@ -28,7 +28,7 @@ async fn carries(on: &str) {
     b.transport.close(at_b, CloseReason::Faulty("enough".into()));
     assert_says(&b.down(at_b).await, "closed here: enough");
     assert_says(&a.down(at_a).await, "closed by the other side: enough");
-    // And it is dialed again.
+    // The dialler reconnects.
     let (again_a, again_b) = (a.up().await, b.up().await);
     assert!(again_a != at_a && again_b != at_b);
     drop(b);
@@ -78,7 +78,7 @@ async fn an_address_without_a_name_will_do_and_this_nodes_own_is_not_dialed() {
     a.transport.dial(&[b.way().await, "127.0.0.1:1".into(), "/nonsense".into()]);
     let link = a.up().await;
     b.up().await;
-    // A linked node is not dialed again, under whatever address.
+    // A connected peer is not dialled again, even at another address.
     a.transport.dial(&[b.address().await]);
     b.nothing_for(Duration::from_millis(300)).await;
     a.transport.send(link, vec![1]);
@@ -92,7 +92,7 @@ async fn two_that_dial_each_other_can_agree_on_one_link() {
     let (to_a, to_b) = (a.address().await, b.address().await);
     a.transport.dial(&[to_b]);
     b.transport.dial(&[to_a]);
-    // The core sees to there being one; here all that come up are kept, and carry.
+    // The core closes duplicate links. Without it, every link stays up and carries frames.
     let at_a = a.up().await;
     a.transport.send(at_a, vec![1]);
     assert_eq!(b.frame().await.1, [1]);
@@ -108,7 +108,7 @@ async fn a_quiet_link_lasts() {
         let mut a = Node::listening(on, hasty()).await;
         let mut b = Node::listening(on, hasty()).await;
         let (to_a, to_b) = (a.address().await, b.address().await);
-        // Both dial, so that there are two connections, whose peers prove themselves at about the same time.
+        // Both dial, which gives two connections that authenticate at about the same time.
         a.transport.dial(&[to_b]);
         b.transport.dial(&[to_a]);
         a.up().await;
@@ -155,7 +155,7 @@ async fn a_slow_peer_costs_bounded_memory() {
     let mut a = Node::dialing(small()).await;
     let mut b = Node::listening(TCP, small()).await;
     let (at_a, _) = link(&mut a, &mut b).await;
-    // Nothing is taken at `b`. What waits on the way is bounded by windows and buffers.
+    // Nothing polls `b`, so only flow-control windows and buffers can hold the frames in flight.
     for _ in 0..300 {
         a.transport.send(at_a, vec![0; 256 << 10]);
         tokio::time::sleep(Duration::from_millis(1)).await;

@@ -1,12 +1,12 @@
-//! Nodes with different secrets, of which only one has a secret, or of different clusters turn each other away; both
-//! sides get the reason.
+//! Nodes refuse each other if their secrets or cluster names differ, or only one has a secret. Both sides report the
+//! reason.
 
 use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_transport_libp2p::{Libp2pConfig, Secret};
 
-/// The reasons that the dialer and the listener get.
+/// Returns the reasons for the refusal that the dialler and the listener report.
 async fn refused(dialer: Libp2pConfig, listener: Libp2pConfig) -> (String, String) {
     let mut a = Node::dialing(dialer).await;
     let mut b = Node::listening(TCP, listener).await;
@@ -16,7 +16,7 @@ async fn refused(dialer: Libp2pConfig, listener: Libp2pConfig) -> (String, Strin
     assert_eq!(address, at);
     let (address, at_listener) = b.refusal().await;
     assert_eq!(address, "", "the listener does not know where the dialer listens");
-    // It is tried again.
+    // The dialler retries.
     assert_eq!(a.refusal().await.0, at);
     (at_dialer, at_listener)
 }

@@ -1,4 +1,4 @@
-//! Two members that cannot reach one another meet at a third.
+//! Two members that cannot reach each other connect through a third, which acts as their relay.
 
 use crate::help::*;
 
@@ -13,7 +13,7 @@ async fn a_third_node_carries_frames_of_two_that_cannot_reach_one_another() {
     let mut b = Node::dialing(quick()).await;
     link(&mut a, &mut relay).await;
     link(&mut b, &mut relay).await;
-    // Where no node listens.
+    // Nothing listens at these addresses, so the direct dials fail.
     a.transport.dial(&[format!("/ip4/127.0.0.1/tcp/1/p2p/{}", b.transport.peer_id())]);
     b.transport.dial(&[format!("/ip4/127.0.0.1/tcp/1/p2p/{}", a.transport.peer_id())]);
     let (at_a, at_b) = (a.up().await, b.up().await);

@@ -1,4 +1,4 @@
-//! Nodes that cannot listen, and reach each other through one that can.
+//! Nodes that cannot listen connect to each other through a relay.
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
@@ -11,7 +11,7 @@ use paxoskv_core::transport::{Event, LinkId};
 use paxoskv_transport_libp2p::{Identity, Libp2pConfig, Libp2pTransport, Secret};
 use tokio::time::timeout;
 
-/// Nothing here takes this long unless it is broken.
+/// The timeout of every wait, which only a hang should reach.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 struct Node {
@@ -27,7 +27,7 @@ impl Node {
         Self { name, transport: Libp2pTransport::new(config).await.unwrap(), links: BTreeSet::new() }
     }
 
-    /// The next event. Where two nodes dial each other, a second link may come and go at any time.
+    /// Polls the next event. If two nodes dial each other, a duplicate link can come up or go down at any time.
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         let event = ready!(self.transport.poll_event(cx));
         match &event {
@@ -38,7 +38,7 @@ impl Node {
         Poll::Ready(event)
     }
 
-    /// Resolves when it has so many links.
+    /// Waits until the node has exactly `wanted` links.
     async fn links(&mut self, wanted: usize) {
         while self.links.len() != wanted {
             let next = timeout(PATIENCE, poll_fn(|cx| self.poll(cx))).await;
@@ -46,7 +46,7 @@ impl Node {
         }
     }
 
-    /// A frame goes from here to the other, on whichever of their links.
+    /// Asserts that a frame from this node reaches `other` over any of their links.
     async fn speaks_to(&mut self, other: &mut Self) {
         for link in &self.links {
             self.transport.send(*link, self.name.into());

@@ -1,4 +1,4 @@
-//! Peers without the secret learn that they need it, and nothing else, and cost no more than a bounded time and space.
+//! A peer without the secret learns only that it needs one, and can use only bounded time and memory.
 
 use crate::help::*;
 
@@ -10,7 +10,7 @@ use libp2p::{Multiaddr, PeerId, Swarm, SwarmBuilder, identify, noise, ping, rela
 use paxoskv_core::transport::Event;
 use tokio::time::timeout;
 
-/// All that a node offers its members, and nothing that would prove anything.
+/// A peer that speaks every protocol that a node offers its members, but never authenticates.
 #[derive(NetworkBehaviour)]
 struct Curious {
     identify: identify::Behaviour,
@@ -52,25 +52,25 @@ async fn an_unauthenticated_peer_learns_nothing_and_is_cut_off() {
         loop {
             match peer.select_next_some().await {
                 SwarmEvent::Behaviour(CuriousEvent::Identify(identify::Event::Received { info, .. })) => {
-                    panic!("it learned {info:?}")
+                    panic!("identify revealed {info:?}")
                 }
                 SwarmEvent::Behaviour(CuriousEvent::Ping(ping::Event { result: Ok(_), .. })) => {
-                    panic!("its ping was answered")
+                    panic!("a ping was answered")
                 }
-                SwarmEvent::Behaviour(CuriousEvent::Relay(event)) => panic!("it was relayed: {event:?}"),
-                SwarmEvent::NewListenAddr { address, .. } => panic!("it can be reached at {address}"),
+                SwarmEvent::Behaviour(CuriousEvent::Relay(event)) => panic!("the relay responded: {event:?}"),
+                SwarmEvent::NewListenAddr { address, .. } => panic!("the relay reserved {address}"),
                 SwarmEvent::ConnectionClosed { num_established: 0, .. } => return,
                 _ => {}
             }
         }
     })
     .await
-    .expect("it is cut off");
+    .expect("the node should disconnect the peer");
 }
 
 #[tokio::test]
 async fn more_unauthenticated_peers_than_may_be_are_turned_away_and_members_come_in_later() {
-    // No peer is cut off for taking too long, in the time that this test has.
+    // The handshake timeout is too long to close any connection during this test.
     let config = limited(|link| {
         link.max_handshakes = 3;
         link.handshake_timeout = 10 * PATIENCE;
@@ -78,7 +78,7 @@ async fn more_unauthenticated_peers_than_may_be_are_turned_away_and_members_come
     let mut node = Node::listening(TCP, config).await;
     let address: Multiaddr = node.address().await.parse().unwrap();
     let mut peers = futures::stream::SelectAll::new();
-    // One after the other: how many may be on their way at a time is another limit.
+    // Connect one at a time, because pending connections have a separate limit.
     for _ in 0..4 {
         let mut peer = curious();
         peer.dial(address.clone()).unwrap();
@@ -93,7 +93,7 @@ async fn more_unauthenticated_peers_than_may_be_are_turned_away_and_members_come
         while !matches!(peers.next().await, Some(SwarmEvent::ConnectionClosed { .. })) {}
     })
     .await
-    .expect("one of them is turned away");
+    .expect("the node should disconnect one peer");
     drop(peers);
     let mut member = Node::dialing(quick()).await;
     link(&mut member, &mut node).await;
@@ -117,7 +117,7 @@ async fn idle_connections_give_way_to_a_member() {
     assert!(idle.iter().filter(is_open).count() < 3);
 }
 
-/// Speaks on the stream of links what it likes.
+/// A peer that sends arbitrary bytes on the link protocol's stream.
 pub mod raw {
     use super::*;
     use libp2p::StreamProtocol;
@@ -127,7 +127,7 @@ pub mod raw {
 
     pub const PROTOCOL: StreamProtocol = StreamProtocol::new("/paxoskv/1");
 
-    /// One stream, got by hand.
+    /// Opens a single stream, and hands it to the test.
     pub type Handler = OneShotHandler<ReadyUpgrade<StreamProtocol>, ReadyUpgrade<StreamProtocol>, Got>;
 
     #[derive(Debug)]
@@ -162,7 +162,7 @@ pub mod raw {
             _: &Multiaddr,
             _: &Multiaddr,
         ) -> Result<Handler, libp2p::swarm::ConnectionDenied> {
-            unreachable!("it does not listen")
+            unreachable!("this peer does not listen")
         }
 
         fn handle_established_outbound_connection(
@@ -201,7 +201,7 @@ pub mod raw {
         }
     }
 
-    /// A stream to the node, and the task that keeps its connection.
+    /// Opens a stream to the node. The returned task drives the connection.
     pub async fn stream(address: &Multiaddr) -> (libp2p::Stream, tokio::task::JoinHandle<()>) {
         let mut swarm = SwarmBuilder::with_new_identity()
             .with_tokio()
@@ -232,18 +232,18 @@ fn preface(nonce: u8) -> Vec<u8> {
     message(&[b"PXKV\x01\x03".as_slice(), &[nonce; 32]].concat())
 }
 
-/// All that the node answers to this, until it ends the stream.
+/// Sends bytes on a new stream, and returns all that the node sends until it closes the stream.
 async fn answer(address: &Multiaddr, sent: &[u8]) -> Vec<u8> {
     let (mut stream, keep) = raw::stream(address).await;
     let _ = stream.write_all(sent).await;
     let _ = stream.flush().await;
     let mut answered = Vec::new();
-    let _ = timeout(PATIENCE, stream.read_to_end(&mut answered)).await.expect("the node ends it");
+    let _ = timeout(PATIENCE, stream.read_to_end(&mut answered)).await.expect("the node closes it");
     keep.abort();
     answered
 }
 
-/// What follows the node's preface, which is random.
+/// Strips the node's preface, which has a random nonce.
 fn after_preface(answered: &[u8]) -> &[u8] {
     assert_eq!(&answered[4..9], b"PXKV\x01");
     &answered[4 + 38..]
@@ -260,7 +260,7 @@ async fn wrong_proofs_are_all_answered_in_the_same_words() {
     assert_says(&answers[0], "wrong secret");
     assert!(answers.iter().all(|answer| *answer == answers[0]), "{answers:?}");
     assert_says(&node.refusal().await.1, "wrong secret");
-    // A node's own preface, sent back to it.
+    // A reflection attack: the node's own preface is sent back to it.
     let (mut stream, _keep) = raw::stream(&address).await;
     let mut theirs = [0; 4 + 38];
     stream.write_all(&[]).await.unwrap();
@@ -268,7 +268,7 @@ async fn wrong_proofs_are_all_answered_in_the_same_words() {
     stream.write_all(&theirs).await.unwrap();
     stream.flush().await.unwrap();
     let mut answered = Vec::new();
-    let _ = timeout(PATIENCE, stream.read_to_end(&mut answered)).await.expect("the node ends it");
+    let _ = timeout(PATIENCE, stream.read_to_end(&mut answered)).await.expect("the node closes it");
     assert_says(&String::from_utf8_lossy(&answered), "wrong secret");
 }
 
@@ -286,7 +286,7 @@ async fn noise_instead_of_a_handshake_ends_it() {
         let answered = answer(&address, &sent).await;
         assert!(answered.len() < 42 + 4 + 2 + 200, "{} bytes", answered.len());
     }
-    // Silence ends it, too, and no link came up.
+    // A silent peer times out, and none of these attempts creates a link.
     let started = tokio::time::Instant::now();
     answer(&address, &[]).await;
     assert!(started.elapsed() >= Duration::from_secs(1));
