@@ -1,12 +1,12 @@
-//! Decisions that are read from the fuzzer's bytes.
+//! Decodes the fuzzer's input into choices.
 //!
-//! A byte decides one thing, and when there are no more, all decisions are 0: so the fuzzer can change one decision
-//! without changing what those after it mean.
+//! Each choice consumes its own bytes, and an exhausted input yields zeros. So a mutation can change one choice without
+//! changing the meaning of later ones.
 
 /// The first byte of inputs that include swaps. Others decode without them, so regressions keep their meaning.
 const WITH_SWAPS: &[u8] = b"S";
 
-/// Bytes that are read from the start.
+/// A cursor over the fuzzer's input.
 #[derive(Clone, Copy, Debug)]
 pub struct Bytes<'a> {
     rest: &'a [u8],
@@ -14,7 +14,7 @@ pub struct Bytes<'a> {
 }
 
 impl<'a> Bytes<'a> {
-    /// From the start of these.
+    /// Starts at the first byte, with swaps off.
     #[must_use]
     pub fn new(bytes: &'a [u8]) -> Self {
         Self { rest: bytes, has_swaps: false }
@@ -31,41 +31,41 @@ impl<'a> Bytes<'a> {
         self.has_swaps && self.below(4) < 3
     }
 
-    /// Whether there are any left.
+    /// Whether the input is exhausted.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.rest.is_empty()
     }
 
-    /// All that are left.
+    /// Consumes the rest of the input.
     #[must_use]
     pub fn rest(&mut self) -> &'a [u8] {
         std::mem::take(&mut self.rest)
     }
 
-    /// The next byte.
+    /// The next byte, or 0 if the input is exhausted.
     pub fn byte(&mut self) -> u8 {
         let Some((first, rest)) = self.rest.split_first() else { return 0 };
         self.rest = rest;
         *first
     }
 
-    /// A number below this one, which is 256 at most.
+    /// A number below `n`, which must be at most 256.
     pub fn below(&mut self, n: usize) -> usize {
         usize::from(self.byte()) % n.max(1)
     }
 
-    /// One of two.
+    /// A boolean, from one byte.
     pub fn flag(&mut self) -> bool {
         self.byte() & 1 == 1
     }
 
-    /// One of these.
+    /// An element of `all`, which must not be empty.
     pub fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
         all[self.below(all.len())]
     }
 
-    /// A string that begins with its length.
+    /// A length-prefixed byte string.
     pub fn string(&mut self) -> &'a [u8] {
         let len = usize::from(self.byte()).min(self.rest.len());
         let (string, rest) = self.rest.split_at(len);
@@ -73,7 +73,7 @@ impl<'a> Bytes<'a> {
         string
     }
 
-    /// Any number: small ones, the largest, and those beside powers of two are likely.
+    /// A number that is biased towards small values, `u64::MAX`, and one less than a power of two.
     pub fn number(&mut self) -> u64 {
         match self.byte() {
             // A swap gets nowhere unless both its generation and its revision match.
@@ -89,7 +89,7 @@ impl<'a> Bytes<'a> {
         }
     }
 
-    /// A name of 16 bytes, of which few are likely.
+    /// One of eight 16-byte IDs, so that collisions are likely.
     pub fn name(&mut self) -> [u8; 16] {
         [self.byte() % 8; 16]
     }

@@ -1,8 +1,8 @@
-//! CBOR, written a second time from RFC 8949, and compared with what the core reads and writes.
+//! An independent implementation of CBOR (RFC 8949), as a reference for the core's.
 //!
-//! It shares no code with the core: a data item becomes a tree (§3), and a tree is written in core deterministic
-//! encoding (§4.2.1), big numbers that fit 64 bits as integers (§3.4.3), every NaN as f9 7e00. Half-precision
-//! numbers (§3.3, appendix D) are looked up in a table of all of them.
+//! It parses a data item into a tree (§3), and writes a tree in core deterministic encoding (§4.2.1). Bignums that fit
+//! 64 bits become integers (§3.4.3), and every NaN becomes `f9 7e00`. Half-precision floats (§3.3, appendix D) use a
+//! lookup table.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -24,9 +24,9 @@ pub enum Item {
     Map(Vec<(Item, Item)>),
     /// Major type 6.
     Tag(u64, Box<Item>),
-    /// Major type 7, but for numbers.
+    /// Major type 7, other than floats.
     Simple(u8),
-    /// A number with a point, by the bits of the double-precision one.
+    /// A float, as the bits of an `f64`.
     Float(u64),
 }
 
@@ -34,13 +34,13 @@ impl Item {
     /// `null`
     pub const NULL: Self = Self::Simple(22);
 
-    /// A text.
+    /// A text string.
     #[must_use]
     pub fn text(text: &str) -> Self {
         Self::Text(text.into())
     }
 
-    /// How deep it nests: 1 where nothing is in it.
+    /// The nesting depth, which is 1 for a scalar or an empty container.
     #[must_use]
     pub fn depth(&self) -> usize {
         1 + match self {
@@ -52,7 +52,7 @@ impl Item {
     }
 }
 
-/// The data item that these bytes are, if they are one that is well-formed and its texts are UTF-8.
+/// Parses exactly one data item. Returns `None` if it is malformed, or has a text string that is not UTF-8.
 #[must_use]
 pub fn read(bytes: &[u8]) -> Option<Item> {
     let mut input = bytes;
@@ -60,7 +60,7 @@ pub fn read(bytes: &[u8]) -> Option<Item> {
     input.is_empty().then_some(item)
 }
 
-/// Deeper ones are given up: they would take the reader's stack.
+/// The nesting limit, which keeps the parser from overflowing its stack.
 const DEEPEST: usize = 200;
 
 fn byte(input: &mut &[u8]) -> Option<u8> {
@@ -75,7 +75,7 @@ fn take<'a>(input: &mut &'a [u8], len: u64) -> Option<&'a [u8]> {
     Some(taken)
 }
 
-/// The argument of a head; `None` in it stands for indefinite length.
+/// Reads the argument of a head. `Some(None)` means indefinite length.
 fn argument(input: &mut &[u8], info: u8) -> Option<Option<u64>> {
     let bytes = match info {
         0..=23 => return Some(Some(info.into())),
@@ -106,7 +106,7 @@ fn item(input: &mut &[u8], depth: usize) -> Option<Item> {
         }
         (6, Some(tag)) => Item::Tag(tag, Box::new(item(input, depth)?)),
         (7, Some(n)) => match info {
-            // Those below 32 in two bytes are not well-formed (§3.3).
+            // A two-byte simple value below 32 is not well-formed (§3.3).
             24 if n < 32 => return None,
             0..=24 => Item::Simple(u8::try_from(n).ok()?),
             25 => Item::Float(halves().0[n as usize]),
@@ -153,7 +153,7 @@ fn members<T>(
     }
 }
 
-/// All half-precision numbers by their bits, and the other way round.
+/// Lookup tables from the bits of a half-precision float to those of an `f64`, and back.
 fn halves() -> &'static (Vec<u64>, BTreeMap<u64, u16>) {
     static HALVES: OnceLock<(Vec<u64>, BTreeMap<u64, u16>)> = OnceLock::new();
     HALVES.get_or_init(|| {
@@ -163,7 +163,7 @@ fn halves() -> &'static (Vec<u64>, BTreeMap<u64, u16>) {
     })
 }
 
-/// As in appendix D.
+/// Decodes a half-precision float as appendix D does.
 fn half(bits: u16) -> u64 {
     let (exponent, fraction) = (bits >> 10 & 31, f64::from(bits & 1023));
     let value = match exponent {
@@ -175,7 +175,7 @@ fn half(bits: u16) -> u64 {
     if bits >> 15 == 1 { (-value).to_bits() } else { value.to_bits() }
 }
 
-/// Writes an item in core deterministic encoding; `None` where a map has a key twice.
+/// Writes an item in core deterministic encoding. Returns `None` if a map has a duplicate key.
 #[must_use]
 pub fn deterministic(item: &Item) -> Option<Vec<u8>> {
     let mut out = Vec::new();
@@ -183,7 +183,7 @@ pub fn deterministic(item: &Item) -> Option<Vec<u8>> {
     Some(out)
 }
 
-/// Writes an item in the shortest form, maps as they stand.
+/// Writes an item in its shortest form, without sorting maps.
 #[must_use]
 pub fn plain(item: &Item) -> Vec<u8> {
     let mut out = Vec::new();

@@ -1,5 +1,4 @@
-//! Two sides of a connection that is not a link yet, with an attacker in the middle, which drops, changes, repeats and invents
-//! what they send.
+//! Runs a link's handshake with an attacker in the middle, who drops, modifies, repeats and forges messages.
 
 use std::collections::VecDeque;
 
@@ -8,29 +7,28 @@ use paxoskv_links::{Handshake, Preface};
 
 use crate::bytes::Bytes;
 
-/// Messages of one run, at most.
+/// The maximum number of steps that the attacker takes in one run.
 const MESSAGES: usize = 40;
 
-/// One side.
 struct Side<P: Proofs> {
     handshake: Option<Handshake<P>>,
-    /// What comes to it.
+    /// Messages in flight to this side.
     incoming: VecDeque<Vec<u8>>,
     sent: Vec<Vec<u8>>,
     taken: Vec<Vec<u8>>,
     established: Option<Established<P::Outcome>>,
 }
 
-/// What came of a run.
+/// The result of a run.
 pub struct Met<O> {
-    /// What the dialer and the listener have come to, if they have.
+    /// The outcomes of the dialler and the listener, if they completed the handshake.
     pub established: [Option<O>; 2],
-    /// Whether the attacker did nothing but carry.
+    /// Whether the attacker forwarded all messages unchanged.
     pub untouched: bool,
 }
 
-/// Lets two sides meet, the dialer first. Where they have a secret, a side whose link comes up must have been sent all that
-/// it took, in order, by the other one.
+/// Runs the handshake. With a secret, asserts that a side completes it only if every message that it accepted was sent
+/// by the other side, in that order.
 pub fn meet<P: Proofs>(
     bytes: &mut Bytes<'_>,
     dialer: Handshake<P>,
@@ -82,7 +80,7 @@ pub fn meet<P: Proofs>(
             take(&mut sides, to, message);
         }
     }
-    // All that is still on its way arrives.
+    // Deliver the messages that are still in flight.
     for n in 0..2 * MESSAGES {
         if let Some(message) = sides[n % 2].incoming.pop_front() {
             take(&mut sides, n % 2, message);
@@ -112,7 +110,7 @@ fn take<P: Proofs>(sides: &mut [Side<P>; 2], to: usize, message: Vec<u8>) {
     };
     sides[to].taken.push(message);
     for sent in step.send {
-        assert!(sent.len() <= MAX_MESSAGE, "a side sends what the other one takes");
+        assert!(sent.len() <= MAX_MESSAGE, "a handshake message is over the limit");
         sides[to].sent.push(sent.clone());
         sides[1 - to].incoming.push_back(sent);
     }
@@ -122,14 +120,14 @@ fn take<P: Proofs>(sides: &mut [Side<P>; 2], to: usize, message: Vec<u8>) {
     }
 }
 
-/// Whether what a side took is what the other one sent. An empty message has nothing that could be proven.
+/// Asserts that an established side accepted only what the other sent. Empty messages cannot be authenticated.
 fn is_authentic<P: Proofs>(side: &Side<P>, other: &Side<P>) {
     if side.established.is_some() {
         let non_empty = |messages: &[Vec<u8>]| -> Vec<Vec<u8>> {
             messages.iter().filter(|message| !message.is_empty()).cloned().collect()
         };
         let (taken, sent) = (non_empty(&side.taken), non_empty(&other.sent));
-        assert!(sent.starts_with(&taken), "a link came up with what nobody sent: {taken:02x?}, {sent:02x?}");
+        assert!(sent.starts_with(&taken), "a link came up with a forged message: {taken:02x?}, {sent:02x?}");
     }
 }
 

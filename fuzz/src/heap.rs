@@ -1,17 +1,17 @@
-//! How much memory something takes: each target's process has an allocator that counts.
+//! Measures heap usage with a counting global allocator.
 
 use peak_alloc::PeakAlloc;
 
 #[global_allocator]
 static ALLOCATOR: PeakAlloc = PeakAlloc;
 
-/// Bytes that are allocated now.
+/// The number of bytes currently allocated.
 #[must_use]
 pub fn now() -> usize {
     ALLOCATOR.current_usage()
 }
 
-/// What something returns, and how many bytes more than at its start were allocated at most while it ran.
+/// Returns the result of `run`, and its peak heap usage in bytes above the starting level.
 pub fn most<T>(run: impl FnOnce() -> T) -> (T, usize) {
     ALLOCATOR.reset_peak_usage();
     let before = now();

@@ -1,16 +1,16 @@
-//! What the fuzz targets in `targets/` share.
+//! Shared code of the fuzz targets in `targets/`.
 //!
-//! | module | what |
+//! | Module | Purpose |
 //! |---|---|
-//! | [`bytes`] | decisions that are read from the fuzzer's bytes |
-//! | [`cbor`] | CBOR, written a second time from RFC 8949, to compare the project's own with |
-//! | [`handshake`] | two sides of a connection, with an attacker in the middle |
-//! | [`heap`] | how much memory something takes |
-//! | [`records`] | what a store holds, as records |
-//! | [`wire`] | messages of other nodes |
-//! | [`node`] | one real node, stepped by hand, with what must hold after each step |
-//! | [`peers`] | the other seats, which answer truthfully |
-//! | [`rules`] | what must hold of what a node writes and sends |
+//! | [`bytes`] | Decodes the fuzzer's input into choices |
+//! | [`cbor`] | An independent CBOR implementation, as a reference for the core's |
+//! | [`handshake`] | Runs a handshake with an attacker in the middle |
+//! | [`heap`] | Measures heap usage |
+//! | [`records`] | Generates store records |
+//! | [`wire`] | Generates messages from other nodes |
+//! | [`node`] | Drives one real replica step by step, and checks it after each |
+//! | [`peers`] | Models the other seats as honest acceptors |
+//! | [`rules`] | Safety invariants on a node's writes and messages |
 
 #[cfg(not(debug_assertions))]
 compile_error!("the fuzz targets need debug assertions: they check the invariants of the core");

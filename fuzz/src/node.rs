@@ -1,5 +1,5 @@
-//! One real node, stepped by hand. After each step it must not have panicked, must keep its [rules](crate::rules), must
-//! not ask to be woken for ever, and must take memory in proportion to what it has received.
+//! Drives one real replica step by step. After each step it must not have panicked or broken the [rules](crate::rules),
+//! must not busy-loop on its timer, and must use memory in proportion to its input.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,18 +14,19 @@ use crate::heap;
 use crate::records::{CLUSTER, SEAT, SIZE};
 use crate::rules::Watched;
 
-/// The wall clock's time at the start.
+/// The wall-clock time at the start of a run.
 const UNIX: Duration = Duration::from_millis(1_700_000_000_000);
 
-/// Outputs of one turn, at most.
+/// The maximum number of outputs in one turn.
 const OUTPUTS: usize = 100_000;
 
-/// What a node may hold whatever it has received, and for each byte of that, at most.
+/// The limit on a node's heap in bytes: a fixed allowance, plus `HEAP_PER_BYTE` for each byte received.
 const HEAP: usize = 4 << 20;
 const HEAP_PER_BYTE: usize = 64;
 
-/// What a frame may take while it is handled, and for each of its bytes and of those that came before. A message of two bytes has a
-/// hundred times as many in memory, so a frame's messages must not all be there at once.
+/// The limit on the peak heap while one frame is handled: a fixed allowance, plus `FRAME_PER_BYTE` for each byte of
+/// this and earlier frames. A two-byte message decodes to a hundred times its size, so the node must not decode all of
+/// a frame's messages at once.
 const FRAME: usize = 64 << 10;
 const FRAME_PER_BYTE: usize = 16;
 
@@ -36,25 +37,25 @@ pub struct Node {
     settings: Settings,
     starts: u8,
     now: Duration,
-    /// What its disk holds, and what it has sent.
+    /// The node's disk, and the checks on its writes and messages.
     pub watched: Watched,
     writing: Option<Batch>,
-    /// Whether batches become durable at once.
+    /// Whether batches become durable immediately, instead of at [`written`](Self::written).
     pub writes_at_once: bool,
-    /// Whether inputs are collected in one turn.
+    /// Whether inputs accumulate in one turn, instead of each ending a turn.
     pub collects: bool,
     links: BTreeSet<LinkId>,
-    /// What it has sent since this was taken last, in order.
+    /// The messages sent since the caller last drained this, in order.
     pub sent: Vec<(LinkId, Message)>,
     calls: BTreeMap<CallId, Op>,
-    /// Calls that it has answered, and sessions that it has opened.
+    /// The calls that have been answered, including those that open a session.
     pub answered: BTreeSet<CallId>,
-    /// Bytes that it has received.
+    /// The bytes of input so far, which scale the memory limits.
     received: usize,
     heap: usize,
 }
 
-/// What a node of the targets' cluster starts with.
+/// The setup of a node in the fuzzed cluster. `start` counts its starts, and seeds its entropy.
 #[must_use]
 pub fn setup(seat: Option<Seat>, settings: &Settings, start: u8) -> Setup {
     Setup {
@@ -67,7 +68,7 @@ pub fn setup(seat: Option<Seat>, settings: &Settings, start: u8) -> Setup {
 }
 
 impl Node {
-    /// The node in the seat that is looked at, or one without a seat, on an empty disk.
+    /// Starts the seat under test, or an observer, on an empty disk.
     #[must_use]
     pub fn new(is_seat: bool, settings: Settings) -> Self {
         let seat = Seat::new(SEAT).filter(|_| is_seat);
@@ -76,10 +77,10 @@ impl Node {
         node
     }
 
-    /// The node in the seat that is looked at, on a disk that holds these.
+    /// Starts the seat under test on a disk that has these records.
     ///
     /// # Errors
-    /// What the node says of them.
+    /// The replica rejects the records.
     pub fn open(records: impl IntoIterator<Item = Record>) -> Result<Self, Error> {
         let mut node = Self::on(Watched::holding(records), Seat::new(SEAT), Settings::default());
         node.start().map(|()| node)
@@ -105,10 +106,10 @@ impl Node {
         }
     }
 
-    /// Starts it, again if it was started, with what is on its disk.
+    /// Starts or restarts the node from its disk.
     ///
     /// # Errors
-    /// What it says of its disk.
+    /// The replica rejects the records on its disk.
     pub fn start(&mut self) -> Result<(), Error> {
         self.kill(false);
         self.starts = self.starts.wrapping_add(1);
@@ -122,7 +123,7 @@ impl Node {
         Ok(())
     }
 
-    /// Ends it, with a write that is under way and may still be done.
+    /// Crashes the node. `write` decides whether a batch in flight reaches the disk.
     pub fn kill(&mut self, write: bool) {
         self.replica = None;
         self.links.clear();
@@ -133,64 +134,64 @@ impl Node {
         }
     }
 
-    /// Whether it runs.
+    /// Whether the node is running.
     #[must_use]
     pub fn runs(&self) -> bool {
         self.replica.is_some()
     }
 
-    /// Whether it has this link.
+    /// Whether the link is up.
     #[must_use]
     pub fn has(&self, link: LinkId) -> bool {
         self.links.contains(&link)
     }
 
-    /// Which links it has.
+    /// The links that are up.
     #[must_use]
     pub fn links(&self) -> Vec<LinkId> {
         self.links.iter().copied().collect()
     }
 
-    /// The time.
+    /// The monotonic time since the start of the run.
     #[must_use]
     pub fn now(&self) -> Duration {
         self.now
     }
 
-    /// The wall clock's, in milliseconds.
+    /// The wall-clock time, in milliseconds since the Unix epoch.
     #[must_use]
     pub fn unix_ms(&self) -> u64 {
         (UNIX + self.now).as_millis() as u64
     }
 
-    /// When it wants to be woken.
+    /// The replica's next timer deadline.
     #[must_use]
     pub fn wake_at(&self) -> Option<Duration> {
         self.replica.as_ref()?.wake_at()
     }
 
-    /// Time passes.
+    /// Advances the clock, and ticks the replica.
     pub fn pass(&mut self, time: Duration) {
         self.now = self.now.saturating_add(time).min(Duration::from_secs(1 << 32));
         self.input(Input::Tick);
     }
 
-    /// A link comes up.
+    /// Brings a link up.
     pub fn link(&mut self, link: LinkId, dialed: bool, attested: bool) {
         if self.runs() && self.links.insert(link) {
             self.input(Input::LinkUp { link, dialed, attested, addresses: vec!["ws://h:1".into()] });
         }
     }
 
-    /// A link goes down.
+    /// Takes a link down.
     pub fn unlink(&mut self, link: LinkId, gone: bool) {
         if self.links.remove(&link) {
             self.input(Input::LinkDown { link, gone });
         }
     }
 
-    /// A frame comes in, if the link is up. It may take so much memory and no more, and where it is malformed it costs the
-    /// link, unless the Hello that the node accepted there is of a newer release.
+    /// Delivers a frame if the link is up. Asserts that handling it stays within the memory limit, and that a malformed
+    /// frame closes the link, unless the link's accepted Hello is from a newer release.
     pub fn frame(&mut self, link: LinkId, bytes: &[u8]) {
         if !self.links.contains(&link) {
             return;
@@ -202,10 +203,10 @@ impl Node {
         let moment = self.moment();
         let Some(replica) = &mut self.replica else { return };
         let ((), most) = heap::most(|| replica.handle(moment, input));
-        // Asked afterwards, since the Hello may be in this frame.
+        // Checked afterwards, because the Hello may be in this frame.
         let is_newer = replica.accepted_hello(link).is_some_and(|hello| hello.newest > PROTOCOL);
         let malformed = messages.is_err() && !is_newer;
-        // An answer may hold what came before, which is counted as well.
+        // A reply can contain earlier input, so that counts towards the limit too.
         let limit = FRAME + FRAME_PER_BYTE * bytes.len() + FRAME_PER_BYTE * self.received;
         assert!(
             most <= limit,
@@ -215,10 +216,10 @@ impl Node {
         );
         self.end_turn();
         let closes = !self.collects && malformed && self.runs();
-        assert!(!(closes && self.has(link)), "a malformed frame costs its sender the link");
+        assert!(!(closes && self.has(link)), "a malformed frame must close its link");
     }
 
-    /// The caller asks for something.
+    /// Submits a local client's call.
     pub fn call(&mut self, call: CallId, op: Op, timeout: Option<Duration>) {
         if self.runs() {
             self.received += 64;
@@ -227,13 +228,13 @@ impl Node {
         }
     }
 
-    /// Whether a batch is on its way to the disk.
+    /// Whether a batch is in flight to the disk.
     #[must_use]
     pub fn is_writing(&self) -> bool {
         self.writing.is_some()
     }
 
-    /// The batch under way becomes durable, or fails.
+    /// Completes or fails the batch in flight, if there is one.
     pub fn written(&mut self, done: Result<(), String>) {
         let Some(batch) = self.writing.take() else { return };
         match done {
@@ -249,7 +250,7 @@ impl Node {
         Moment { steady: self.now, unix: UNIX + self.now }
     }
 
-    /// Anything happens.
+    /// Passes any input to the replica, and then calls [`end_turn`](Self::end_turn).
     pub fn input(&mut self, input: Input) {
         let moment = self.moment();
         let Some(replica) = &mut self.replica else { return };
@@ -258,7 +259,7 @@ impl Node {
         self.end_turn();
     }
 
-    /// Ends a turn, unless inputs are collected, and checks what must hold after one.
+    /// Ends the turn and checks the invariants, unless [`collects`](Self::collects) is set.
     pub fn end_turn(&mut self) {
         if self.collects {
             return;
@@ -267,18 +268,18 @@ impl Node {
         self.rests();
         let held = heap::now().saturating_sub(self.heap);
         let limit = HEAP + HEAP_PER_BYTE * self.received;
-        assert!(held <= limit, "after {} bytes it holds {held}", self.received);
+        assert!(held <= limit, "the heap has {held} bytes after {} bytes of input", self.received);
     }
 
-    /// Carries out what the node wants done, until there is nothing left.
+    /// Processes the replica's outputs until it has none left.
     fn carry_out(&mut self) {
         for turns in 0.. {
-            assert!(turns < 1_000, "it writes for ever");
+            assert!(turns < 1_000, "the node never stops writing");
             let Some(replica) = &mut self.replica else { return };
             replica.end_turn();
             let outputs = std::iter::from_fn(|| replica.next_output());
             let outputs: Vec<Output> = outputs.take(OUTPUTS).collect();
-            assert!(outputs.len() < OUTPUTS, "a turn has no end");
+            assert!(outputs.len() < OUTPUTS, "too many outputs in one turn");
             outputs.into_iter().for_each(|output| self.output(output));
             if !self.writes_at_once || self.writing.is_none() {
                 return;
@@ -296,7 +297,7 @@ impl Node {
     fn output(&mut self, output: Output) {
         match output {
             Output::Persist(batch) => {
-                assert!(self.writing.is_none(), "two batches are under way");
+                assert!(self.writing.is_none(), "two batches are in flight");
                 assert!(self.seat.is_some(), "a node without a seat has nothing to write");
                 assert_eq!(batch.opening, self.watched.opening, "a batch asserts its own opening");
                 self.writing = Some(batch);
@@ -333,14 +334,14 @@ impl Node {
         }
     }
 
-    /// A node that is woken when it wants to be must come to rest.
+    /// Fires due timers, and asserts that the replica eventually has none that is due.
     fn rests(&mut self) {
         for times in 0.. {
             match self.wake_at() {
                 Some(at) if at <= self.now => {}
                 _ => return,
             }
-            assert!(times < 100, "it wants to be woken at once, for ever");
+            assert!(times < 100, "the node's timer is always due");
             let moment = self.moment();
             if let Some(replica) = &mut self.replica {
                 replica.handle(moment, Input::Tick);

@@ -1,6 +1,7 @@
-//! The other seats of a cluster of three: truthful acceptors, whose links lose, repeat and reorder what the fuzzer wants.
+//! Models the other two seats of the cluster as honest acceptors. The fuzzer drops, repeats and reorders their
+//! messages.
 //!
-//! Together they are a quorum, so they can also decide something without the node.
+//! Together they are a quorum, so they can also choose a value without the node under test.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -14,10 +15,10 @@ use paxoskv_core::{
 
 use crate::wire::hello;
 
-/// How they count whether sessions live.
+/// The terms of session liveness that the peers report in their heartbeat acknowledgements.
 const TERMS: Terms = Terms { epoch: Epoch(0), quorum: 2, suspend_after: 500 };
 
-/// What a truthful acceptor holds of a key's newest generation.
+/// An honest acceptor's state for the newest generation of a key.
 #[derive(Clone, Debug, Default)]
 struct Acceptor {
     generation: Generation,
@@ -53,27 +54,27 @@ impl Acceptor {
     }
 }
 
-/// The seat 2 or 3.
+/// Seat 2 or 3.
 #[derive(Debug)]
 pub struct Peer {
     seat: u8,
     boot: u64,
     /// Its link to the node.
     pub link: Option<LinkId>,
-    /// Messages of the node that it has not handled.
+    /// Messages in flight from the node to this peer.
     pub inbox: VecDeque<Message>,
-    /// Its messages that the node has not handled.
+    /// Messages in flight from this peer to the node.
     pub outbox: VecDeque<Message>,
     cluster_id: Option<ClusterId>,
     rows: BTreeMap<KeyId, Acceptor>,
     log: Vec<Register>,
-    /// From which opening on it accepts the node's ballots of round 0.
+    /// The lowest opening whose round-0 ballots this peer still accepts.
     fence: Opening,
     queries: u64,
 }
 
 impl Peer {
-    /// On an empty disk.
+    /// A peer with an empty store.
     #[must_use]
     pub fn new(seat: u8) -> Self {
         Self {
@@ -90,7 +91,7 @@ impl Peer {
         }
     }
 
-    /// It has a new link to the node, and says Hello.
+    /// Attaches a new link to the node, drops the messages in flight, and sends Hello.
     pub fn linked(&mut self, link: LinkId) {
         self.link = Some(link);
         self.inbox.clear();
@@ -98,13 +99,13 @@ impl Peer {
         self.greet();
     }
 
-    /// Whether it has learned of its cluster.
+    /// Whether the peer has learned the cluster's ID.
     #[must_use]
     pub fn is_bootstrapped(&self) -> bool {
         self.cluster_id.is_some()
     }
 
-    /// It starts anew; its disk has kept everything.
+    /// Restarts the peer with its store intact.
     pub fn restart(&mut self) {
         self.boot += 1;
     }
@@ -114,7 +115,7 @@ impl Peer {
         self.outbox.push_back(Message::Hello { hello });
     }
 
-    /// Handles the next message of the node.
+    /// Handles the next message from the node.
     pub fn handle(&mut self, unix_ms: u64) {
         let Some(message) = self.inbox.pop_front() else { return };
         let answer = match message {
@@ -197,7 +198,7 @@ impl Peer {
         }
     }
 
-    /// A store votes on nothing but the bootstrap before it has learned of it.
+    /// Until it has learned the cluster's ID, a seat votes only on the bootstrap.
     fn votes_on(&self, register: &Register) -> bool {
         self.cluster_id.is_some() || register.id.bucket() == "$founding"
     }
@@ -278,7 +279,7 @@ impl Peer {
         }
     }
 
-    /// Takes in that an entry was chosen.
+    /// Records that an entry was chosen.
     pub fn learn(&mut self, register: &Register, entry: &Entry) {
         let row = self.rows.entry(register.id.clone()).or_default();
         if row.enter(register.generation)
@@ -308,27 +309,27 @@ impl Peer {
         Message::RevisedPage { after, upto, more, items, ended, revisions }
     }
 
-    /// Sends how much it has learned.
+    /// Sends a ping with the number of decisions that the peer has learned.
     pub fn ping(&mut self) {
         self.outbox.push_back(Message::Ping { number: 0, learned: self.log.len() as u64 });
     }
 
-    /// Notifies the node of what was chosen.
+    /// Notifies the node that an entry was chosen.
     pub fn notify(&mut self, register: &Register, entry: &Entry) {
         self.outbox.push_back(Message::Chosen { register: register.clone(), entry: entry.clone() });
     }
 }
 
-/// How far two peers come with a proposal.
+/// How far the peers take a proposal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Far {
-    /// The node is asked for its promise, and that is all.
+    /// The node receives only the Prepare.
     Prepare,
-    /// The first peer has accepted, and says so.
+    /// Only the proposer accepts, and it sends the node an Accept.
     Accept,
-    /// It is chosen, and the node is asked to accept it.
+    /// Both peers accept, so the entry is chosen. The node receives an Accept.
     Choose,
-    /// It is chosen, and the node is notified.
+    /// Both peers accept, and the node receives a Chosen instead of an Accept.
     Notify,
 }
 
@@ -337,8 +338,8 @@ impl Far {
     pub const ALL: [Self; 4] = [Self::Prepare, Self::Accept, Self::Choose, Self::Notify];
 }
 
-/// One of the two proposes something at a ballot of its own, with the promise of the other; what the node answers goes
-/// unheard. Returns what was chosen then, if the two have accepted it.
+/// Has the peer `first` propose a value at its own ballot, with the other peer's promise. The node's replies are
+/// ignored. Returns the chosen entry, if both peers accepted it.
 pub fn propose(
     peers: &mut [Peer; 2],
     first: usize,
@@ -348,7 +349,7 @@ pub fn propose(
     far: Far,
 ) -> Option<(Register, Entry)> {
     let proposal = Proposal::new(peers, first, id)?;
-    // The entry of the highest ballot, if there is any.
+    // A learned entry, or else the vote with the highest ballot, overrides the new value.
     let held = proposal.rows.iter().filter_map(|row| row.held.clone());
     let held = held.max_by_key(|(ballot, _)| (ballot.is_none(), *ballot));
     let entry = held.map_or(Entry { value, leases, request: proposal.request() }, |(_, entry)| entry);
@@ -377,7 +378,7 @@ struct Proposal {
     first: usize,
     register: Register,
     ballot: Ballot,
-    /// What the peers hold of the register.
+    /// The peers' acceptor states for the register.
     rows: Vec<Acceptor>,
 }
 

@@ -1,24 +1,24 @@
-//! What a seat's store holds, as records (`docs/internals/formats.md`): written by hand, so that they may say anything.
+//! Generates store records (`docs/internals/formats.md`). They are encoded without the core, so they can be invalid.
 
 use paxoskv_core::storage::Record;
 
 use crate::bytes::Bytes;
 use crate::cbor::{Item, deterministic, plain};
 
-/// The cluster of all targets.
+/// The cluster's name in all targets.
 pub const CLUSTER: &str = "demo";
 
-/// How many seats it has.
+/// The cluster's number of seats.
 pub const SIZE: u8 = 3;
 
-/// The seat that is looked at.
+/// The seat under test.
 pub const SEAT: u8 = 1;
 
 pub(crate) fn name(name: [u8; 16]) -> Item {
     Item::Bytes(name.to_vec())
 }
 
-/// The record that says whose store it is.
+/// The `meta` record, which identifies a store. It usually matches the seat under test.
 #[must_use]
 pub fn meta(bytes: &mut Bytes<'_>) -> Record {
     let is_ours = !bytes.byte().is_multiple_of(8);
@@ -29,14 +29,14 @@ pub fn meta(bytes: &mut Bytes<'_>) -> Record {
         (bytes.number(), bytes.number(), [Item::NULL, Item::Unsigned(bytes.number())][bytes.below(2)].clone())
     };
     let cluster = Item::text(if is_ours || bytes.flag() { CLUSTER } else { "other" });
-    // A node that has started so often cannot start again.
+    // A node whose boot count is `u64::MAX` cannot start, so keep other counts well below it.
     let boot = Some(bytes.number()).map(|n| if n == u64::MAX { n } else { n / 2 });
     let (store, node, boot) = (name([1; 16]), name([11; 16]), Item::Unsigned(boot.unwrap_or_default()));
     let fields = vec![Item::Unsigned(format), cluster, Item::Unsigned(size), seat, store, node, boot];
     Record { key: plain(&Item::text("meta")), value: plain(&Item::Array(fields)) }
 }
 
-/// Any record: of a key, of another store, or of nothing that is known.
+/// A record for a key or for another store, or one that is malformed.
 pub fn record(bytes: &mut Bytes<'_>) -> Record {
     match bytes.below(8) {
         0 if bytes.picks_swaps() => {
@@ -50,7 +50,7 @@ pub fn record(bytes: &mut Bytes<'_>) -> Record {
     }
 }
 
-/// One of few keys, those of the cluster itself among them.
+/// One of a few key IDs, including the cluster's internal keys.
 pub fn key_id(bytes: &mut Bytes<'_>) -> Item {
     if bytes.picks_swaps() {
         return mutable_key_id(bytes);
@@ -74,7 +74,7 @@ pub fn register(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(vec![key_id(bytes), Item::Unsigned(bytes.number())])
 }
 
-/// Any lease.
+/// An arbitrary lease.
 pub fn lease(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(match bytes.below(3) {
         0 => vec![
@@ -88,14 +88,14 @@ pub fn lease(bytes: &mut Bytes<'_>) -> Item {
     })
 }
 
-/// Any ballot.
+/// An arbitrary ballot.
 pub fn ballot(bytes: &mut Bytes<'_>) -> Item {
     let (round, seat, opening) = (bytes.number(), 1 + bytes.below(4) as u64, bytes.number());
     let epoch = if bytes.byte().is_multiple_of(8) { bytes.number() } else { 0 };
     Item::Array([epoch, round, seat, opening].map(Item::Unsigned).to_vec())
 }
 
-/// What a cluster's bootstrap decides, or nearly that.
+/// A bootstrap value, which usually matches the fuzzed cluster.
 pub fn bootstrap(bytes: &mut Bytes<'_>) -> Item {
     let is_ours = !bytes.byte().is_multiple_of(4);
     let cluster = Item::text(if is_ours || bytes.flag() { CLUSTER } else { "other" });
@@ -110,7 +110,7 @@ pub fn bootstrap(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(vec![cluster, Item::Unsigned(size), Item::Array(seats)])
 }
 
-/// Any entry.
+/// An arbitrary entry.
 pub fn entry(bytes: &mut Bytes<'_>) -> Item {
     if bytes.picks_swaps() {
         return stamped_entry(bytes);
@@ -125,7 +125,7 @@ pub fn entry(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(vec![Item::Bytes(value), Item::Array(leases), name(bytes.name())])
 }
 
-/// What an acceptor holds.
+/// An arbitrary acceptor state.
 pub fn held(bytes: &mut Bytes<'_>) -> Item {
     if bytes.picks_swaps() && bytes.flag() {
         return Item::Array(vec![Item::Unsigned(3), entry(bytes), ballot(bytes), entry(bytes)]);

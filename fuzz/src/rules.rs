@@ -1,11 +1,12 @@
-//! What must hold of what one node writes and sends, whatever its peers are.
+//! Safety invariants on one node's writes and messages, which hold whatever its peers send.
 //!
-//! * An acceptor's generation never falls, nor its promise within one revision; what it has accepted gives way to a
-//!   higher ballot, and what it has learned only to a later revision of the same entry.
-//! * Nothing leaves that is not on disk first (`tests/sim/src/sim/oracle` watches the same in whole clusters).
-//! * A node has one entry for each of its ballots in each revision.
+//! * An acceptor's generation never decreases, nor does its promise within one revision. A vote is replaced only at a
+//!   higher ballot, and a learned entry only by a later revision of the same entry.
+//! * An acceptor sends no reply until the state behind it is durable. `tests/sim/src/sim/oracle` checks the same in
+//!   whole clusters.
+//! * A node proposes at most one entry for each of its ballots in each revision.
 //!
-//! And where the other seats tell the truth: of each register it sends that one entry was chosen, for ever.
+//! If the other seats are honest, the node also never reports two chosen entries for one revision of a register.
 
 use std::collections::BTreeMap;
 
@@ -16,26 +17,26 @@ use paxoskv_core::transport::LinkId;
 use paxoskv_core::wire::Message;
 use paxoskv_core::{Ballot, Entry, Generation, KeyId, Opening, Register, RequestId, Seat};
 
-/// What an acceptor is asked about: a register, and in both phases a revision and a ballot.
+/// The subject of a query: a register, and for both Paxos phases also a revision and a ballot.
 type Question = (Register, Option<(u64, Ballot)>);
 
-/// A seat's disk, and what its owner has sent.
+/// A seat's disk, and the history of its messages that the invariants need.
 #[derive(Debug, Default)]
 pub struct Watched {
-    /// How often it was opened.
+    /// The store's current opening, which increases at each start.
     pub opening: Opening,
     records: BTreeMap<Vec<u8>, Vec<u8>>,
     rows: BTreeMap<KeyId, Acceptor>,
     proposed: BTreeMap<(Register, u64, Ballot), RequestId>,
     chosen: BTreeMap<(Register, u64), RequestId>,
-    /// What the node was asked about, by whom and in which query; nothing where a query was used twice.
+    /// The subject of each query that the node received, by link and query ID. `None` if the ID was reused.
     asked: BTreeMap<(LinkId, QueryId), Option<Question>>,
-    /// Whether the other seats tell the truth.
+    /// Whether the other seats are honest, so that agreement can be checked.
     pub truthful: bool,
 }
 
 impl Watched {
-    /// A disk that holds these.
+    /// A disk that has these records.
     #[must_use]
     pub fn holding(records: impl IntoIterator<Item = Record>) -> Self {
         let mut watched = Self::default();
@@ -48,14 +49,14 @@ impl Watched {
         watched
     }
 
-    /// What is on disk.
+    /// All records on the disk.
     #[must_use]
     pub fn records(&self) -> Vec<Record> {
         let records = self.records.iter();
         records.map(|(key, value)| Record { key: key.clone(), value: value.clone() }).collect()
     }
 
-    /// At which ballot something is accepted of a key, on disk.
+    /// The ballot and entry of the durable vote in a register, if its outcome is not yet learned.
     #[must_use]
     pub fn accepted(&self, register: &Register) -> Option<(Ballot, &Entry)> {
         let row = self.rows.get(&register.id).filter(|row| row.generation == register.generation)?;
@@ -65,7 +66,7 @@ impl Watched {
         }
     }
 
-    /// A batch becomes durable.
+    /// Applies a batch to the disk, and checks each change of acceptor state.
     pub fn write(&mut self, batch: &Batch) {
         for record in &batch.puts {
             self.records.insert(record.key.clone(), record.value.clone());
@@ -88,11 +89,11 @@ impl Watched {
         }
     }
 
-    /// A message comes in.
+    /// Records a query to the node, so that its reply can be checked.
     pub fn received(&mut self, link: LinkId, message: &Message) {
         let (query, register, ballot) = match message {
             Message::Prepare { query, register, ballot, .. } => (*query, register, Some((0, *ballot))),
-            // Nothing follows a tombstone, so the promise only says that the tombstone itself is durable.
+            // Nothing follows a tombstone, so the promise only implies that the tombstone itself is durable.
             Message::PrepareRevision { query, register, ballot, base } => (
                 *query,
                 register,
@@ -111,13 +112,13 @@ impl Watched {
         }
     }
 
-    /// A message leaves.
+    /// Checks a message that the node sends.
     pub fn sent(&mut self, link: LinkId, seat: Seat, message: &Message) {
         self.is_durable(link, message);
         match message {
             Message::Accept { register, ballot, entry, .. } => {
                 let own = (ballot.seat, ballot.opening) == (seat, self.opening);
-                assert!(own, "an entry is proposed at a ballot of another: {ballot}, {register:?}");
+                assert!(own, "an entry is proposed at another node's ballot: {ballot}, {register:?}");
                 let proposed = (register.clone(), entry.revision(), *ballot);
                 let known = self.proposed.entry(proposed).or_insert(entry.writer());
                 assert_eq!(*known, entry.writer(), "ballot {ballot} of {register:?} is used for two entries");
@@ -127,7 +128,7 @@ impl Watched {
         }
     }
 
-    /// A message or an answer has that an entry was chosen.
+    /// Records a claim that an entry was chosen. With honest peers, asserts that it agrees with earlier claims.
     pub fn chosen(&mut self, register: &Register, entry: &Entry) {
         if self.truthful {
             let known = *self.chosen.entry((register.clone(), entry.revision())).or_insert(entry.writer());
@@ -135,7 +136,7 @@ impl Watched {
         }
     }
 
-    /// What an acceptor replies is on its disk.
+    /// Asserts that the state behind an acceptor's reply is durable.
     fn is_durable(&self, link: LinkId, message: &Message) {
         let asked = message.replies_to().and_then(|query| self.asked.get(&(link, query)).cloned().flatten());
         let Some((register, ballot)) = asked else { return };
@@ -151,7 +152,7 @@ impl Watched {
         let over = row.generation > register.generation
             || row.state.learned().is_some_and(|entry| entry.revision() >= revision || entry.is_tombstone());
         let holds = at.is_none_or(|at| accepted(&row.state).is_some_and(|durable| durable >= at));
-        // Where the sender knows the outcome it needs no promise, and a crash may take only that it knows.
+        // A reply with a learned entry needs no durable promise: a crash can lose the knowledge, but not the decision.
         let learned = matches!(
             message,
             Message::Promise { state: AcceptorState::Learned { .. }, .. }
@@ -174,14 +175,14 @@ fn learned_revision(row: &Acceptor) -> Option<u64> {
     row.state.learned().map(Entry::revision)
 }
 
-/// Whether what an acceptor holds can come of what it held before.
+/// Asserts that an acceptor's state is a legal successor of its previous state.
 fn follows(id: &KeyId, before: &Acceptor, after: &Acceptor) {
-    // Nobody votes on these: each store notes there which leases have ended.
+    // These keys are not voted on. Each store uses them to record the leases that have ended.
     if id.bucket() == "$ended" {
         return;
     }
     let change = format!("of {id:?}: {before:?}, and then {after:?}");
-    assert!(after.generation >= before.generation, "a generation falls {change}");
+    assert!(after.generation >= before.generation, "the generation decreases {change}");
     // The last generation has no successor, so a learned entry that ends leaves the key vacant in it. Only forged input
     // gets a key there.
     let is_vacated = after.generation == Generation(u64::MAX)
@@ -192,16 +193,16 @@ fn follows(id: &KeyId, before: &Acceptor, after: &Acceptor) {
     }
     match (before.state.learned(), after.state.learned()) {
         (None, None) => {}
-        // Where the outcome is known no promise is needed any more.
+        // Once the outcome is learned, the promise is no longer needed.
         (None, Some(_)) => return,
-        (Some(_), None) => panic!("an acceptor forgets {change}"),
+        (Some(_), None) => panic!("a learned entry is lost {change}"),
         (Some(entry), Some(next)) if next.revision() > entry.revision() => {
             let may_change = entry.is_mutable() || next.is_tombstone() && !entry.is_tombstone();
             let is_same = (entry.request, &entry.leases) == (next.request, &next.leases);
             return assert!(may_change && is_same, "a revision does not follow its entry {change}");
         }
         (Some(entry), Some(same)) => {
-            // An end that an older release wrote may be rewritten, but only to the one entry that ends have today.
+            // A lease's end that an older release wrote may be rewritten, but only to the canonical entry.
             let is_rewritten_end = id.bucket() == "$end" && *same == Entry::of_end();
             assert!(entry == same || is_rewritten_end, "another entry is learned {change}");
             if same.is_permanent() {
@@ -209,7 +210,7 @@ fn follows(id: &KeyId, before: &Acceptor, after: &Acceptor) {
             }
         }
     }
-    assert!(after.promised >= before.promised, "a promise falls {change}");
+    assert!(after.promised >= before.promised, "the promise decreases {change}");
     let ballot = |row: &Acceptor| row.state.vote().map(|(ballot, _)| ballot);
     assert!(ballot(after) >= ballot(before), "a vote is lost, or a lower ballot is accepted {change}");
 }

@@ -1,4 +1,4 @@
-//! Messages of other nodes, which may say anything: written by hand and read by the core.
+//! Generates arbitrary messages from other nodes. They are encoded independently of the core, which then decodes them.
 
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::wire::{Claim, Hello, Message, PROTOCOL, read_frame, write_frame};
@@ -10,7 +10,7 @@ use crate::records::{self, CLUSTER, SIZE, ZERO, boolean};
 
 const FIRST_EPOCH: Item = Item::Unsigned(0);
 
-/// The Hello of the node that has the store of this seat; of an observer where there is no such seat.
+/// The Hello of the node that holds `seat`, or of an observer if the cluster has no such seat.
 #[must_use]
 pub fn hello(seat: u8, boot: u64, cluster_id: Option<ClusterId>) -> Hello {
     let claim = Seat::new(seat).filter(|_| seat <= SIZE);
@@ -27,13 +27,13 @@ pub fn hello(seat: u8, boot: u64, cluster_id: Option<ClusterId>) -> Hello {
     }
 }
 
-/// A frame of one message.
+/// Encodes a frame with a single message.
 #[must_use]
 pub fn frame(message: &Message) -> Vec<u8> {
     write_frame(std::slice::from_ref(message))
 }
 
-/// A Hello that differs from that of a seat in some of its fields.
+/// A Hello with up to three fields changed from a valid one.
 pub fn strange_hello(bytes: &mut Bytes<'_>) -> Hello {
     let mut hello = hello(1 + bytes.below(5) as u8, 1 + bytes.below(3) as u64, None);
     for _ in 0..bytes.below(4) {
@@ -56,7 +56,7 @@ pub fn strange_hello(bytes: &mut Bytes<'_>) -> Hello {
     hello
 }
 
-/// Any message, whose fields are of the right kinds.
+/// An arbitrary message whose fields have the right types.
 pub fn message(bytes: &mut Bytes<'_>) -> Option<Message> {
     if bytes.picks_swaps() {
         let (kind, fields) = swap_message(bytes);
@@ -139,20 +139,20 @@ pub fn forged_reply(bytes: &mut Bytes<'_>, to: QueryId) -> Option<Message> {
     read(bytes.one_of(&[11, 17]), vec![query, records::held(bytes), ended])
 }
 
-/// The messages of an observer.
+/// An observer's request.
 pub fn request(bytes: &mut Bytes<'_>) -> Option<Message> {
     let patience = [Item::NULL, Item::Unsigned(bytes.number())][bytes.below(2)].clone();
     read(30, vec![Item::Unsigned(bytes.below(8) as u64), op(bytes), patience])
 }
 
-/// A register and an entry.
+/// A Forward message, with an arbitrary key and entry.
 pub fn forward(bytes: &mut Bytes<'_>) -> Option<Message> {
     let id = records::key_id(bytes);
     let register = Item::Array(vec![id, Item::Unsigned(0)]);
     read(19, vec![register, records::entry(bytes)])
 }
 
-/// Any operation, as an item.
+/// An arbitrary operation, as a CBOR item.
 pub fn op(bytes: &mut Bytes<'_>) -> Item {
     if bytes.picks_swaps() {
         return swap_op(bytes);
@@ -219,13 +219,13 @@ fn decision(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(vec![records::register(bytes), Item::Unsigned(bytes.number())])
 }
 
-/// The message of a number and fields, if the core takes it for one.
+/// Decodes a message from its number and fields. Returns `None` if the core rejects it.
 fn read(kind: u64, fields: Vec<Item>) -> Option<Message> {
     let message = [vec![Item::Unsigned(kind)], fields].concat();
     read_frame(&plain(&Item::Array(vec![Item::Array(message)]))).ok()?.pop()
 }
 
-/// The operation of a message.
+/// The operation of a Request message.
 #[must_use]
 pub fn op_of(message: Option<Message>) -> Option<paxoskv_core::wire::Op> {
     match message? {

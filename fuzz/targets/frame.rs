@@ -1,5 +1,5 @@
-//! Any bytes are taken for a frame: what is read is written and read again as the same. A node takes them from a peer that
-//! has not sent Hello, and from a member; each costs bounded memory, and malformed ones the link.
+//! Parses arbitrary bytes as a frame, which must round-trip if it is valid. A node then receives them from a peer that
+//! has not sent Hello, and from a member. It must use bounded memory, and close the link if the frame is malformed.
 
 #![no_main]
 
@@ -13,7 +13,7 @@ use paxoskv_fuzz::wire;
 fuzz_target!(|bytes: &[u8]| {
     if let Ok(messages) = read_frame(bytes) {
         let written = write_frame(&messages);
-        assert!(written.len() <= bytes.len(), "its own encoding is no longer");
+        assert!(written.len() <= bytes.len(), "re-encoding must not grow a frame");
         assert_eq!(read_frame(&written).as_ref(), Ok(&messages));
     }
     let mut node = Node::new(true, Settings::default());
@@ -22,6 +22,6 @@ fuzz_target!(|bytes: &[u8]| {
     node.frame(unauthenticated, bytes);
     node.link(member, false, false);
     node.frame(member, &wire::frame(&Message::Hello { hello: wire::hello(2, 1, None) }));
-    assert!(node.has(member), "a member is welcome after that");
+    assert!(node.has(member), "a member must still be accepted");
     node.frame(member, bytes);
 });

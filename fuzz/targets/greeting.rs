@@ -1,6 +1,5 @@
-//! What comes before anything else: several peers say Hello in strange ways, or something else, in any order, to a seat
-//! or an observer. A peer that has not been accepted is sent nothing but Hello and why not; when all of them are
-//! gone, a member is welcome.
+//! Several peers send a seat or an observer unusual Hellos and other messages, in any order. A peer that has sent no
+//! Hello must receive only Hello or Refuse. After all have disconnected, the node must still accept a member.
 
 #![no_main]
 
@@ -18,7 +17,7 @@ use paxoskv_fuzz::wire;
 fuzz_target!(|bytes: &[u8]| {
     let mut bytes = Bytes::new(bytes);
     let mut node = Node::new(!bytes.byte().is_multiple_of(4), Settings::default());
-    // Links over which a frame with a Hello has come.
+    // The links that may have carried a Hello.
     let mut greeted = BTreeSet::new();
     let mut links = 0;
     while !bytes.is_empty() {
@@ -59,10 +58,7 @@ fuzz_target!(|bytes: &[u8]| {
         }
         for (link, message) in std::mem::take(&mut node.sent) {
             let is_greeting = matches!(message, Message::Hello { .. } | Message::Refuse { .. });
-            assert!(
-                is_greeting || greeted.contains(&link),
-                "a peer that has sent nothing is sent {message:?}"
-            );
+            assert!(is_greeting || greeted.contains(&link), "a peer that sent no Hello received {message:?}");
         }
     }
     node.links().into_iter().for_each(|link| node.unlink(link, false));
@@ -71,12 +67,12 @@ fuzz_target!(|bytes: &[u8]| {
     }
 });
 
-/// A later start of a member says Hello.
+/// Asserts that the node accepts a member with a later boot count.
 fn welcome(node: &mut Node) {
     let link = LinkId(1_000);
     node.link(link, false, false);
     let mut hello = wire::hello(3, 1 << 60, None);
-    // An observer believes a seat that says that the cluster has got another size.
+    // An observer adopts a new cluster size from a seat's Hello.
     if let Some((_, Message::Hello { hello: own })) = node.sent.last()
         && own.claim.is_none()
     {
@@ -85,5 +81,5 @@ fn welcome(node: &mut Node) {
     node.frame(link, &wire::frame(&Message::Hello { hello }));
     let sent = std::mem::take(&mut node.sent);
     let hello = |(to, message): &(LinkId, Message)| *to == link && matches!(message, Message::Hello { .. });
-    assert!(node.has(link) && sent.iter().any(hello), "a member is welcome: {sent:?}");
+    assert!(node.has(link) && sent.iter().any(hello), "a member must be accepted: {sent:?}");
 }

@@ -1,5 +1,5 @@
-//! Any bytes are taken for CBOR, shown as JSON *text*, and read back from that; and for what a person types. Nothing may
-//! be lost on the way but what `json.rs` says is: a number is an integer where it is integral.
+//! Converts arbitrary bytes from CBOR to JSON text and back, and also parses them as a command-line argument. Both must
+//! round-trip, except that a whole float becomes an integer, as `json.rs` documents.
 
 #![no_main]
 
@@ -16,35 +16,35 @@ fuzz_target!(|bytes: &[u8]| {
     }
 });
 
-/// CBOR, shown and read back.
+/// Checks the round trip from CBOR to JSON and back.
 fn shown(bytes: &[u8]) {
     let text = Json::from_cbor(bytes).to_string();
-    let parsed: Json = serde_json::from_str(&text).expect("it is shown as JSON");
+    let parsed: Json = serde_json::from_str(&text).expect("the output is valid JSON");
     let back = parsed.to_cbor();
     let _ = json::display(bytes);
     if Value::from_cbor(bytes.to_vec()).is_ok() {
         let back = back.unwrap_or_else(|e| panic!("{text} is not read back: {e}"));
         assert_eq!(meaning(&back), meaning(bytes), "shown as {text}");
     } else {
-        assert!(back.is_err(), "what is no CBOR was read as CBOR: {text}");
+        assert!(back.is_err(), "invalid CBOR became valid: {text}");
     }
 }
 
-/// What a person types, taken in, shown, and typed again.
+/// Checks the round trip from a command-line argument to CBOR, to JSON and back to CBOR.
 fn typed(text: &str) {
     let Ok(bytes) = json::from_argument(text) else { return };
     assert!(Value::from_cbor(bytes.clone()).is_ok(), "{text:?} is one data item");
     if serde_json::from_str::<serde_json::Value>(text).is_err() {
-        assert_eq!(json::display(&bytes), text, "what is no JSON is a string");
+        assert_eq!(json::display(&bytes), text, "text that is not JSON is a string");
     }
     let shown = Json::from_cbor(&bytes).to_string();
-    let again = json::from_argument(&shown).unwrap_or_else(|e| panic!("{shown} can be typed: {e}"));
+    let again = json::from_argument(&shown).unwrap_or_else(|e| panic!("{shown} does not parse: {e}"));
     assert_eq!(meaning(&again), meaning(&bytes), "{text:?} is shown as {shown}");
 }
 
-/// The item, with integral numbers as integers; maps keep their order.
+/// Normalises an item for comparison: whole floats become integers, and maps keep their order.
 fn meaning(bytes: &[u8]) -> Vec<u8> {
-    cbor::plain(&integral(cbor::read(bytes).expect("it is one item")))
+    cbor::plain(&integral(cbor::read(bytes).expect("one CBOR data item")))
 }
 
 fn integral(item: Item) -> Item {

@@ -1,5 +1,5 @@
-//! Any bytes are taken for a key and for a value. A second reader of CBOR, written from RFC 8949, must agree which bytes
-//! are one data item, and byte by byte on a key's deterministic encoding, which must be its own.
+//! Parses arbitrary bytes as a key and as a value. The core must agree with an independent CBOR implementation on which
+//! inputs are valid, and on a key's deterministic encoding. Encoding a key again must not change it.
 
 #![no_main]
 
@@ -7,7 +7,7 @@ use libfuzzer_sys::fuzz_target;
 use paxoskv_core::{Key, Value};
 use paxoskv_fuzz::cbor;
 
-/// Items may nest so deep; where exactly the limit is, is the core's business.
+/// Nesting up to `SURELY` must be accepted, and beyond `SURELY_NOT` rejected. The core's limit is between them.
 const SURELY: usize = 60;
 const SURELY_NOT: usize = 70;
 
@@ -24,7 +24,7 @@ fuzz_target!(|bytes: &[u8]| {
         assert_eq!(found, expected, "the encoding of a key: {item:?}");
     }
     if let Ok(key) = key {
-        assert_eq!(Key::from_cbor(key.cbor()).as_ref(), Ok(&key), "a key's encoding is its own");
+        assert_eq!(Key::from_cbor(key.cbor()).as_ref(), Ok(&key), "a key's encoding round-trips");
         let _ = format!("{key:?}");
     }
 });

@@ -1,10 +1,10 @@
-//! Two sides of a stream over libp2p come to a link, or not, with an attacker in the middle: prefaces, and with a secret the
-//! proofs of both. No message makes a side panic; with a secret no link comes up but with what the other side sent, and
-//! none of two secrets or two clusters. Then any bytes are what comes over a link: frames and a goodbye, of which none
-//! takes more memory than has come.
+//! Runs the libp2p link handshake with an attacker in the middle. Neither side may panic. With a secret, a link must
+//! not come up after a forged message, or between different secrets or clusters.
+//!
+//! Other inputs are parsed as a link's stream of frames and its goodbye, with memory in proportion to their length.
 
 #![no_main]
-// The transport's files bring their own tests along, which need more of libp2p than is here.
+// The included files have tests of their own, which need more of libp2p than this crate depends on.
 #![cfg(not(test))]
 
 use futures::executor::block_on;
@@ -27,10 +27,10 @@ mod proofs;
 use frames::Frames;
 use proofs::{Proving, Side};
 
-/// The longest frame.
+/// The maximum frame size, in bytes.
 const MAX_FRAME: usize = 1 << 20;
 
-/// What a stream may take beside what has come over it.
+/// The fixed allowance of heap for reading a stream, in bytes.
 const HEAP: usize = 256 << 10;
 
 fuzz_target!(|bytes: &[u8]| {
@@ -54,14 +54,14 @@ fn come_together(kind: u8, bytes: &mut Bytes<'_>) {
         [[Some("demo"), None], [Some("demo"), Some("other")], [Some("demo"), Some("demo")], [None, None]];
     let [dialers_name, listeners_name] = names[usize::from(kind >> 3 & 3)];
     let peers =
-        [PeerId::from_bytes(&id(1)), PeerId::from_bytes(&id(2))].map(|id| id.expect("it is a peer id"));
+        [PeerId::from_bytes(&id(1)), PeerId::from_bytes(&id(2))].map(|id| id.expect("a valid peer ID"));
     let proven: fn() = || {};
     let side = |dialed: bool, secret, cluster: Option<&'static str>| {
         let peers = if dialed { (peers[0], peers[1]) } else { (peers[1], peers[0]) };
         let side = Side { secret, cluster, peers, proven };
         let secret = side.secret.is_some();
         Handshake::new(dialed, secret, cluster.is_some(), Proving::Prefaces(side))
-            .expect("there are random numbers")
+            .expect("randomness is available")
     };
     let (dialer, listener) = (side(true, dialers, dialers_name), side(false, listeners, listeners_name));
     let have_secrets = dialers.is_some() && listeners.is_some();
@@ -69,25 +69,25 @@ fn come_together(kind: u8, bytes: &mut Bytes<'_>) {
     let up = met.established.map(|side| side.is_some());
     let differ = matches!((dialers_name, listeners_name), (Some(one), Some(other)) if one != other);
     if dialers == listeners && met.untouched && !(have_secrets && differ) {
-        assert_eq!(up, [true, true], "two that agree come to a link");
+        assert_eq!(up, [true, true], "matching sides must connect");
     }
     if have_secrets && (dialers != listeners || differ) {
-        assert_eq!(up, [false, false], "two that do not agree come to none");
+        assert_eq!(up, [false, false], "mismatched sides must not connect");
     }
 }
 
-/// A peer id is a multihash: here of no more than its bytes.
+/// A peer ID, as the identity multihash of an Ed25519 public key.
 fn id(n: u8) -> Vec<u8> {
     [vec![0, 36, 8, 1, 18, 32], vec![n; 32]].concat()
 }
 
-/// Reads all that comes, and writes it again.
+/// Reads all frames of a stream, and writes each to a buffer.
 fn read_all(stream: &[u8]) {
     let mut reader = Frames::new(stream, MAX_FRAME);
     let mut written = Frames::new(futures::io::Cursor::new(Vec::new()), MAX_FRAME);
     loop {
         match block_on(reader.read()) {
-            Incoming::Frame(frame) => block_on(written.write(frame)).expect("memory is written to"),
+            Incoming::Frame(frame) => block_on(written.write(frame)).expect("the write is to memory"),
             Incoming::Invalid(goodbye) => return assert!(!goodbye.reason.is_empty()),
             Incoming::Closed(..) | Incoming::Broken(_) => return,
         }

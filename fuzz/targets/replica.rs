@@ -1,7 +1,7 @@
-//! Anything happens to one real node: links, calls, sessions, time, disks that are slow or fail, crashes and restarts,
-//! messages of the other seats, late, repeated and lost. In some runs the other seats tell the truth, in others they send
-//! anything. After each step the node has not panicked, keeps the rules in `src/rules.rs`, comes to rest, and holds
-//! memory in proportion to what it has received.
+//! Drives one real replica through arbitrary events: links, calls, sessions, timers, slow or failing disks, crashes and
+//! restarts, and delayed, repeated or lost messages. The other seats are honest in some runs, and send arbitrary
+//! messages in others. After each step the node must not have panicked, broken the rules in `src/rules.rs` or
+//! busy-looped, and must use memory in proportion to its input.
 
 #![no_main]
 
@@ -18,13 +18,13 @@ use paxoskv_fuzz::node::Node;
 use paxoskv_fuzz::peers::{Far, Peer, propose, revise};
 use paxoskv_fuzz::wire;
 
-/// Steps of one run, at most.
+/// The maximum number of steps in a run.
 const STEPS: usize = 400;
 
-/// Messages that are exchanged at once, at most.
+/// The maximum number of messages in one exchange, and in each queue.
 const EXCHANGED: usize = 2_000;
 
-/// Calls that come and are taken back, again and again.
+/// The number of calls that each round of the leak check submits and cancels.
 const CALLS: usize = 256;
 
 struct World {
@@ -35,7 +35,7 @@ struct World {
     calls: u64,
     sessions: u64,
     truthful: bool,
-    /// Many calls take long; once is enough.
+    /// The leak check is slow, so it runs at most once.
     has_called_often: bool,
 }
 
@@ -80,19 +80,19 @@ impl World {
             has_called_often: false,
         };
         if kind & 2 == 0 {
-            // Most of what can happen comes after the bootstrap.
+            // Most behaviour is reachable only after the bootstrap.
             (0..2).for_each(|peer| world.link(peer, true, false));
             for _ in 0..3 {
                 world.exchange();
                 world.node.pass(Duration::from_millis(500));
             }
             world.exchange();
-            assert!(kind & 48 == 48 || world.peers.iter().all(Peer::is_bootstrapped), "the cluster is there");
+            assert!(kind & 48 == 48 || world.peers.iter().all(Peer::is_bootstrapped), "the bootstrap failed");
         }
         world
     }
 
-    /// Takes what the node has sent to where it goes.
+    /// Moves the node's sent messages to the peers' inboxes, and drops links that it has closed.
     fn collect(&mut self) {
         for (link, message) in std::mem::take(&mut self.node.sent) {
             if let Some(peer) = self.peers.iter_mut().find(|peer| peer.link == Some(link)) {
@@ -120,7 +120,7 @@ impl World {
         self.collect();
     }
 
-    /// A message of a peer reaches the node.
+    /// Delivers the peer's message at index `at`. With `keep`, a copy stays in flight.
     fn deliver(&mut self, peer: usize, at: usize, keep: bool) {
         let Some(link) = self.peers[peer].link else { return };
         let outbox = &mut self.peers[peer].outbox;
@@ -131,7 +131,7 @@ impl World {
         }
     }
 
-    /// All messages on their way arrive, and what comes of them, too.
+    /// Delivers all messages in flight, and the replies that they cause.
     fn exchange(&mut self) {
         let unix_ms = self.node.unix_ms();
         for n in 0..EXCHANGED {
@@ -152,7 +152,7 @@ impl World {
         self.node.kill(write);
         self.collect();
         if let Err(why) = self.node.start() {
-            panic!("what it wrote does not open: {why}");
+            panic!("the node cannot reopen its own store: {why}");
         }
         self.collect();
     }
@@ -215,7 +215,7 @@ impl World {
         self.collect();
     }
 
-    /// The node's own caller asks for something.
+    /// Submits a local client's call.
     fn call(&mut self, bytes: &mut Bytes<'_>) {
         self.calls += 1;
         let call = CallId(self.calls);
@@ -240,7 +240,7 @@ impl World {
         self.node.call(call, op, timeout(bytes));
     }
 
-    /// An observer comes, asks, or goes.
+    /// Connects or disconnects an observer, or has it send or cancel a request.
     fn observe(&mut self, bytes: &mut Bytes<'_>) {
         let Some(link) = self.observer else {
             self.links += 1;
@@ -260,7 +260,7 @@ impl World {
         }
     }
 
-    /// The other seats propose something, with or without the node.
+    /// Has the other seats propose a value, with or without the node.
     fn propose(&mut self, peer: usize, bytes: &mut Bytes<'_>) {
         let Some(Message::Forward { register, entry }) = wire::forward(bytes) else { return };
         let id = register.id;
@@ -282,7 +282,7 @@ impl World {
         }
     }
 
-    /// A message about an incarnation, which may be wrong, and must not harm what is chosen.
+    /// Sends a message about an incarnation's liveness. It may be false, and must not change a chosen value.
     fn suspect(&mut self, peer: usize, bytes: &mut Bytes<'_>) {
         let incarnation =
             Incarnation { node: NodeId([11 + bytes.below(4) as u8; 16]), boot: bytes.below(4) as u64 };
@@ -296,14 +296,14 @@ impl World {
         self.deliver(peer, last, false);
     }
 
-    /// Many calls come and are taken back: nothing may stay of them.
+    /// Submits and cancels many calls, and asserts that they leak no memory.
     fn many_calls(&mut self, bytes: &mut Bytes<'_>) {
         let Some(op) = wire::op_of(wire::request(bytes)) else { return };
         let timeout = timeout(bytes);
         if std::mem::replace(&mut self.has_called_often, true) {
             return;
         }
-        // Answers wait for a batch that is under way, also to calls that were taken back.
+        // Replies wait for a batch in flight, even if their calls were cancelled.
         (self.node.collects, self.node.writes_at_once) = (false, true);
         self.node.written(Ok(()));
         let mut rounds = [0; 4];
@@ -319,12 +319,11 @@ impl World {
             *held = heap::now();
         }
         let growth = rounds[3].saturating_sub(rounds[1]);
-        let what =
-            format!("{} calls that were taken back leave {growth} bytes: {op:?}, {timeout:?}", 2 * CALLS);
+        let what = format!("{} cancelled calls leak {growth} bytes: {op:?}, {timeout:?}", 2 * CALLS);
         assert!(growth < 16 * 2 * CALLS, "{what}");
     }
 
-    /// Any peer sends anything.
+    /// Has a peer or the observer send a forged or corrupt message.
     fn lie(&mut self, peer: usize, bytes: &mut Bytes<'_>) {
         let link = match bytes.below(3) {
             0 => self.observer,

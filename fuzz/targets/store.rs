@@ -1,5 +1,5 @@
-//! A seat opens a store of any records: it says clearly what is wrong with them, or it starts. Where it starts, it takes
-//! any messages from a peer, and what it has made durable by then opens again.
+//! Opens a store of arbitrary records. The seat must either start, or fail with a storage error that gives a reason. If
+//! it starts, it receives arbitrary messages from a peer, and must then be able to reopen its store.
 
 #![no_main]
 
@@ -24,7 +24,7 @@ fuzz_target!(|bytes: &[u8]| {
     let mut node = match Node::open(stored) {
         Ok(node) => node,
         Err(Error::Storage { why }) => return assert!(!why.is_empty()),
-        Err(other) => panic!("of a store it says {other:?}"),
+        Err(other) => panic!("expected a storage error, got {other:?}"),
     };
     let link = LinkId(1);
     node.link(link, true, false);
@@ -37,6 +37,6 @@ fuzz_target!(|bytes: &[u8]| {
     }
     node.pass(Duration::from_secs(1));
     if let Err(why) = node.start() {
-        panic!("what it wrote does not open: {why}");
+        panic!("the node cannot reopen its own store: {why}");
     }
 });

@@ -1,5 +1,5 @@
-//! Any text is taken for a ticket, and any bytes for what is in one, with the right sum: it is one, which is written and
-//! read again as the same, or it is refused with a reason.
+//! Parses arbitrary text as a ticket, and arbitrary bytes as a ticket's payload with a valid checksum. The ticket must
+//! either round-trip, or be rejected with a reason.
 
 #![no_main]
 
@@ -8,7 +8,7 @@ use libfuzzer_sys::fuzz_target;
 use paxoskv_fuzz::heap;
 use paxoskv_links::ticket::{MAX_LEN, Ticket};
 
-/// What reading one may take.
+/// The fixed allowance of heap for parsing a ticket, in bytes.
 const HEAP: usize = 64 << 10;
 
 fuzz_target!(|bytes: &[u8]| {
@@ -25,7 +25,7 @@ fn read(text: &str) {
     match ticket {
         Ok(ticket) => {
             let written = ticket.to_string();
-            // A ticket can be as long as that; its own form is not longer.
+            // Re-encoding must not push a valid ticket over the length limit.
             assert!(written.len() <= MAX_LEN);
             assert_eq!(written.parse().as_ref(), Ok(&ticket));
             let _ = format!("{ticket:?}");

@@ -1,6 +1,6 @@
-//! Two sides of a WebSocket come to a link, or not, with an attacker in the middle: prefaces, and with a secret the messages
-//! of Noise. No message makes a side panic; with a secret none comes up but with what the other side sent, and none of two
-//! secrets. What comes after that and was not sealed by the other side is not opened.
+//! Runs the WebSocket link handshake, which uses Noise if there is a secret, with an attacker in the middle. Neither
+//! side may panic. With a secret, a link must not come up after a forged message or between different secrets, and
+//! forged frames must fail to decrypt.
 
 #![no_main]
 
@@ -18,24 +18,24 @@ fuzz_target!(|bytes: &[u8]| {
     let listeners =
         secret(kind & 2 == 0, if kind & 4 == 0 { b"0123456789abcdef" } else { b"another secret  " });
     let agree = dialers == listeners;
-    let dialer = handshake(true, dialers.as_ref()).expect("there are random numbers");
-    let listener = handshake(false, listeners.as_ref()).expect("there are random numbers");
+    let dialer = handshake(true, dialers.as_ref()).expect("randomness is available");
+    let listener = handshake(false, listeners.as_ref()).expect("randomness is available");
     let met = meet(&mut bytes, dialer, listener, dialers.is_some() && listeners.is_some());
     let [dialer, listener] = met.established;
     if agree && met.untouched {
-        assert!(dialer.is_some() && listener.is_some(), "two that agree come to a link");
+        assert!(dialer.is_some() && listener.is_some(), "matching sides must connect");
     }
     if !agree && dialers.is_some() && listeners.is_some() {
-        assert!(dialer.is_none() && listener.is_none(), "two that do not agree come to none");
+        assert!(dialer.is_none() && listener.is_none(), "mismatched sides must not connect");
     }
     if let (Some(Some((mut sealer, _))), Some(Some((_, mut opener)))) = (dialer, listener) {
         let sealed = sealer.seal(bytes.string()).expect("the keys are new");
         let strange = bytes.rest();
         if strange.is_empty() {
-            assert!(opener.open(&sealed).is_ok(), "what was sealed is opened");
+            assert!(opener.open(&sealed).is_ok(), "a genuine frame must decrypt");
         } else {
             let opened = opener.open(strange);
-            assert!(opened.is_err(), "what was not sealed is not opened");
+            assert!(opened.is_err(), "a forged frame must not decrypt");
         }
     }
 });
