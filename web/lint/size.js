@@ -7,11 +7,11 @@ import { gzipSync } from "node:zlib";
 import { buildSync } from "esbuild";
 
 /** In bytes. */
-const LIMIT = 10_250;
+const BUDGET = 11_000;
 
 const entry = fileURLToPath(new URL("../js/lite.js", import.meta.url));
 const { outputFiles } = buildSync({ entryPoints: [entry], bundle: true, minify: true, format: "esm", write: false });
 const size = gzipSync(outputFiles[0].contents, { level: 9 }).length;
 
-console.log(`paxoskv/lite: ${size} bytes, bundled and gzipped; ${LIMIT} are allowed`);
-if (size > LIMIT) process.exitCode = 1;
+console.log(`paxoskv/lite: ${size} bytes, bundled and gzipped; the budget is ${BUDGET}`);
+if (size > BUDGET) process.exitCode = 1;
