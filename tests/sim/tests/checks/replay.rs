@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use paxoskv_core::{Rule, Rules};
 use paxoskv_sim::replay::{self, Coverage, Step};
-use paxoskv_sim::sim;
 use paxoskv_sim::sim::plan::{self, CYCLES, FORGETTING, HOT_KEYS, LATE_ANSWERS, LEASES, RESIZES, SWAPS};
 
 /// How many schedules a disabled rule may survive.
