@@ -5,11 +5,14 @@ import { encode } from "../common/encode.js";
 import { PaxosError, invalid } from "../common/errors.js";
 import { keepingTurn } from "../common/slow_update.js";
 import { queuesOf, updateInTurn } from "../common/update.js";
-import { unlessAborted } from "../common/waiting.js";
+import { onAbort, unlessAborted } from "../common/waiting.js";
 import { timed } from "./calls.js";
 
 /** @typedef {import("./tab.js").Tab} Tab */
 /** @typedef {{ bucket: string, timeout: number, signal?: AbortSignal, ttl?: number, changeTtl?: boolean }} Options */
+
+/** @type {WeakMap<Tab, Set<AbortController>>} The waits of each tab's updates, which its leaving aborts. */
+const waits = new WeakMap();
 
 /**
  * @param {Tab} tab
@@ -40,7 +43,7 @@ export async function update(tab, key, change, create, { bucket, timeout, signal
   const left = () => end - performance.now();
   const timedOut = () => new PaxosError("Timeout", "the function of update took too long; nothing was changed");
   const limited = (/** @type {() => unknown} */ work, /** @type {() => Error} */ error) =>
-    clock.within(left(), error, (/** @type {AbortSignal} */ late) => unlessAborted(work(), signal, late, tab.leaving));
+    clock.within(left(), error, (/** @type {AbortSignal} */ late) => unlessLeaving(tab, work(), signal, late));
   /** @type {import("../common/update.js").Steps} */
   const steps = {
     async get(turn) {
@@ -52,4 +55,19 @@ export async function update(tab, key, change, create, { bucket, timeout, signal
   };
   const compute = (/** @type {unknown} */ old) => limited(() => change(old), timedOut);
   return updateInTurn(queuesOf(tab), `${key} ${bucket}`, ...keepingTurn(compute, steps), PaxosError);
+}
+
+/**
+ * Like `unlessAborted` with `tab.leaving`. All waits share one listener, because Node warns of a leak beyond ten.
+ *
+ * @param {Tab} tab
+ * @param {unknown} promise
+ * @param {(AbortSignal | undefined)[]} signals
+ */
+function unlessLeaving(tab, promise, ...signals) {
+  if (tab.leaving?.aborted) return unlessAborted(promise, ...signals, tab.leaving);
+  const [all, own] = [waits.get(tab) ?? new Set(), new AbortController()];
+  if (!waits.has(tab)) onAbort([tab.leaving], (/** @type {unknown} */ why) => all.forEach((wait) => wait.abort(why)));
+  waits.set(tab, all.add(own));
+  return unlessAborted(promise, ...signals, own.signal).finally(() => all.delete(own));
 }

@@ -48,9 +48,11 @@ class Instance extends Cluster {
     const { timeout, signal } = read("ready", options, "timeout signal");
     const [tab, host] = [tabOf(this), this.#host];
     const late = () => new PaxosError("Timeout", `timed out waiting for ${host.waitsFor ?? "the cluster"}`);
-    const wait = (/** @type {AbortSignal} */ over) => tab.changes.until(() => host.isReady, tab.leaving, signal, over);
+    // Node warns of a leak if more than ten calls listen to `tab.leaving`.
+    const isOver = () => host.isReady || tab.leaving.aborted;
     tab.leaving.throwIfAborted();
-    await clock.within(timeout, late, wait);
+    await clock.within(timeout, late, (/** @type {AbortSignal} */ over) => tab.changes.until(isOver, signal, over));
+    tab.leaving.throwIfAborted();
   }
 }
 

@@ -127,6 +127,24 @@ test("the default quota is small enough for an event loop", LIMIT, async (t) => 
   assert.equal((await cluster.status()).quotaBytes, 64 << 20);
 });
 
+test("concurrent calls cause no warning about leaked listeners", LIMIT, async (t) => {
+  const [cluster] = await start(t, await settings(1));
+  const { mock } = t.mock.method(process, "emitWarning");
+  const many = (call) => Promise.all(Array.from({ length: 20 }, call));
+  await many(() => cluster.ready());
+  await many(() => cluster.update("count", (count = 0) => count + 1));
+  assert.deepEqual(mock.calls.map(({ arguments: [warning] }) => String(warning)), []);
+});
+
+test("leaving rejects an update whose function hangs, and a wait for readiness", LIMIT, async (t) => {
+  const [cluster] = await start(t, await settings(1));
+  const hang = () => new Promise(() => setTimeout(() => cluster.leave()));
+  await assert.rejects(cluster.update("count", hang), { code: "Closed" });
+
+  const [lonely] = await start(t, await settings(3));
+  await Promise.all([assert.rejects(lonely.ready(), { code: "Closed" }), lonely.leave()]);
+});
+
 test("the entry for tabs points to this one", async () => {
   await assert.rejects(joinTabs("demo"), { message: /import "paxoskv\/node"/ });
 });
