@@ -6,6 +6,7 @@ import { Interpreter } from "./interpreter.mjs";
 import { readScenarios } from "./scenarios.mjs";
 import { cli } from "./surfaces/cli.mjs";
 import { http } from "./surfaces/http.mjs";
+import { startInstances } from "./surfaces/instances.mjs";
 import { javascript } from "./surfaces/javascript.js";
 import { Remote, openTabs } from "./surfaces/remote.mjs";
 import { openRoom } from "./surfaces/room.mjs";
@@ -24,6 +25,7 @@ createInterface({ input: process.stdin })
 
 async function connect() {
   if (setup.surface === "/webrtc") return openRoom(setup, host);
+  if (setup.surface === "/node") return startInstances(setup);
   if (setup.origin) return openTabs(setup, host);
   const adapters = { Rust: () => host.perform, CLI: cli, HTTP: http, "/http": javascript, "/workerd": workerd };
   const adapter = adapters[setup.surface];

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 
-export const SURFACES = ["Rust", "CLI", "HTTP", "paxoskv", "/ws", "/lite", "/http", "/workerd", "/webrtc"];
+export const SURFACES = ["Rust", "CLI", "HTTP", "paxoskv", "/ws", "/lite", "/http", "/workerd", "/webrtc", "/node"];
 
 const COLUMNS = ["Rust", "CLI", "HTTP", "Full builds", "/lite", "/http"];
 const column = (surface) => (SURFACES.includes(surface) && !COLUMNS.includes(surface) ? "Full builds" : surface);

@@ -1,4 +1,4 @@
-// Carries calls to adapters in other processes: the Rust test, and browser tabs.
+// Carries calls to adapters in other processes: the Rust test, browser tabs, and instances of `paxoskv/node`.
 
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";

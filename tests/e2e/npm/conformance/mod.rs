@@ -45,6 +45,15 @@ fn workerd() {
     run("/workerd", None);
 }
 
+#[test]
+fn node_instances() {
+    // An earlier release's suite can lack this surface.
+    let adapter = xtask::history::script("tests/conformance/surfaces/instances.mjs");
+    if std::env::var_os("PAXOSKV_TEST_SCRIPTS").is_none() || std::fs::exists(adapter).unwrap() {
+        run("/node", None);
+    }
+}
+
 fn tabs(kind: Kind) {
     run("paxoskv", Some(kind));
 }
@@ -68,7 +77,9 @@ fn http_client(kind: Kind) {
 fn run(surface: &str, browser: Option<Kind>) {
     let origin = format!("http://127.0.0.1:{}", free_port());
     let mut cluster = Cluster::new(&["--allow-origin", &origin, "--session-grace", &format!("{GRACE_MS}ms")]);
-    if browser.is_none() || !["Rust", "paxoskv", "/lite"].contains(&surface) {
+    // Tabs and instances form their own clusters. Instances use the ports and the directory of this one.
+    let is_among_tabs = browser.is_some() && ["Rust", "paxoskv", "/lite"].contains(&surface);
+    if !is_among_tabs && surface != "/node" {
         cluster.start_all();
     }
     let browser = browser.map(Browser::start);
@@ -79,6 +90,8 @@ fn run(surface: &str, browser: Option<Kind>) {
         "surface": surface,
         "cluster": cluster.name(),
         "addresses": { "alice": cluster.address(1), "bob": cluster.address(2) },
+        "peers": [cluster.address(1), cluster.address(2), cluster.address(3)],
+        "data": cluster.folder(),
         "grace": GRACE_MS,
         "program": program(),
         "origin": browser.as_ref().map(|_| origin),
