@@ -101,7 +101,7 @@ impl Hash for KeyBytes {
     }
 }
 
-#[cfg(test)]
+#[cfg(all(test, not(target_family = "wasm")))]
 mod tests {
     use std::hash::{BuildHasher, RandomState};
 
