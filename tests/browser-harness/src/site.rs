@@ -77,10 +77,10 @@ impl Site {
                 .unwrap();
         }
         for (name, release) in [
-            ("before", history::package_folder(history::PREVIOUS_PROTOCOL)),
+            ("before", history::package_folder(history::PREVIOUS)),
+            ("previous-protocol", history::package_folder(history::PREVIOUS_PROTOCOL)),
             ("before-swaps", history::package_folder(history::BEFORE_SWAPS)),
-            ("before-queue", history::package_folder(history::BEFORE_QUEUE)),
-            ("previous-rooms", history::rooms_folder(history::PREVIOUS_PROTOCOL)),
+            ("previous-rooms", history::rooms_folder(history::PREVIOUS)),
             ("later", future::package_folder()),
         ] {
             let page = BARE.replace("/pkg/", &format!("/{name}/"));
@@ -139,19 +139,19 @@ impl Site {
         format!("{}libp2p.html", self.url())
     }
 
-    /// The address of the bare page with the last package of the previous protocol version.
+    /// The address of the bare page with the package of the previous release.
     pub fn before_url(&self) -> String {
         format!("{}before.html", self.url())
+    }
+
+    /// The address of the bare page with the last package of the previous protocol version.
+    pub fn previous_protocol_url(&self) -> String {
+        format!("{}previous-protocol.html", self.url())
     }
 
     /// The address of the bare page with the last package without swaps.
     pub fn before_swaps_url(&self) -> String {
         format!("{}before-swaps.html", self.url())
-    }
-
-    /// The address of the bare page with a package whose tabs do not use the lock queue.
-    pub fn before_queue_url(&self) -> String {
-        format!("{}before-queue.html", self.url())
     }
 
     /// The address of the bare page with a package that has later versions of the protocol and of the store.

@@ -18,7 +18,7 @@ use paxoskv_harness::processes::{Process, Signal, instead, program, until, write
 use paxoskv_support::dice::Dice;
 use serde_json::Value as Json;
 use tempfile::TempDir;
-use xtask::history::{self, PREVIOUS_PROTOCOL};
+use xtask::history::{self, PREVIOUS};
 
 /// Each seat has a machine. The clients have one more, whose cable is never pulled.
 const SEATS: u8 = 7;
@@ -70,7 +70,7 @@ pub(super) fn number(name: &str) -> Option<u64> {
 fn a_cluster_lives_through_everything() {
     let time = number("PAXOSKV_TEST_MINUTES").map(|minutes| Duration::from_secs(minutes * 60));
     let seed = number("PAXOSKV_TEST_SEED").unwrap_or(1);
-    let (before, now) = (history::program(PREVIOUS_PROTOCOL), program().to_owned());
+    let (before, now) = (history::program(PREVIOUS), program().to_owned());
     let begun = Instant::now();
     let mut nemesis = Nemesis::new(seed, &before);
     // The clients are beside seats 1 and 2, which bypass the third of three seats, and get shared votes among more.

@@ -12,20 +12,20 @@ use crate::package;
 use crate::run::{DEPENDENCY_PROFILE, cargo_command, command, git, root, run, target};
 use crate::tools::setup;
 
-/// The previous release, whose own tests must pass.
-pub const PREVIOUS: &str = "50c40b7ee9d5463aee67ee32d5c195b6c45477a9";
+/// The previous release. Its own tests must pass, and upgrade tests mix its nodes and tabs with today's.
+pub const PREVIOUS: &str = "9b4f515e555ae8370ba2cdd5457edb5377a653c6";
 
-/// The last release of the previous protocol version. Upgrade tests mix its nodes and tabs with today's.
-pub const PREVIOUS_PROTOCOL: &str = PREVIOUS;
+/// The last release of the previous protocol version. Its clusters have an upgrade to finish.
+pub const PREVIOUS_PROTOCOL: &str = "50c40b7ee9d5463aee67ee32d5c195b6c45477a9";
+
+/// The releases that can hold seats beside today's. CI builds the binary and the package for tabs of each.
+pub const COMPATIBLE: [&str; 2] = [PREVIOUS, PREVIOUS_PROTOCOL];
 
 /// The release before the previous one, whose own tests run in the long tier.
-pub(crate) const OLDER: &str = "25931697f6e0ccef0da38e564555bdcaf69abf68";
+pub(crate) const OLDER: &str = PREVIOUS_PROTOCOL;
 
 /// The last release without mutable keys and TTL sessions. It speaks versions 6 and 7.
 pub const BEFORE_SWAPS: &str = "32a7b04ebd700614db423a985c4b1e5f3f5388fb";
-
-/// The last commit that speaks only version 6. Its tabs do not use the lock queue.
-pub const BEFORE_QUEUE: &str = "2b876408e7cc1630c2fe099695dd16d5c4536872";
 
 /// The variable that makes tests take their scripts from another release's tree.
 pub(crate) const SCRIPTS_VARIABLE: &str = "PAXOSKV_TEST_SCRIPTS";
@@ -43,13 +43,18 @@ pub fn script(path: &str) -> String {
 /// It has not been built.
 pub fn program(commit: &str) -> PathBuf {
     let program = program_path(commit);
-    let part = if commit == PREVIOUS_PROTOCOL { "build/previous" } else { "build/old-releases" };
+    let part = if COMPATIBLE.contains(&commit) { "build/previous" } else { "build/old-releases" };
     assert!(program.exists(), "there is no binary of {commit:.8}: run `cargo xtask test {part}`");
     program
 }
 
+/// Builds the binaries that CI needs.
+pub(crate) fn build_programs() -> Result<(), String> {
+    COMPATIBLE.into_iter().try_for_each(build_program)
+}
+
 /// Builds the binary of a commit, with WebSocket links only, unless it exists.
-pub(crate) fn build_program(commit: &str) -> Result<(), String> {
+fn build_program(commit: &str) -> Result<(), String> {
     let program = program_path(commit);
     if !program.exists() {
         let source = check_out(commit)?;
@@ -73,8 +78,13 @@ pub fn package_folder(commit: &str) -> PathBuf {
     folder().join(commit).join("pkg")
 }
 
+/// Builds the npm packages that CI needs.
+pub(crate) fn build_packages() -> Result<(), String> {
+    COMPATIBLE.into_iter().try_for_each(package)
+}
+
 /// Builds the npm package of a commit, unless it exists.
-pub(crate) fn package(commit: &str) -> Result<(), String> {
+fn package(commit: &str) -> Result<(), String> {
     if package_folder(commit).join("paxoskv_bg.wasm").exists() {
         return Ok(());
     }
@@ -98,8 +108,7 @@ fn rooms(commit: &str) -> Result<(), String> {
 pub(crate) fn build_old_releases() -> Result<(), String> {
     build_program(BEFORE_SWAPS)?;
     package(BEFORE_SWAPS)?;
-    package(BEFORE_QUEUE)?;
-    rooms(PREVIOUS_PROTOCOL)
+    rooms(PREVIOUS)
 }
 
 /// Builds one entry from a copy of the project. That for tabs has the empty name.

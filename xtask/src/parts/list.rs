@@ -7,7 +7,7 @@ use super::part::{Part, Queue};
 use super::released::Suite;
 use super::subsets::{self, Subset};
 use super::{native, node, wasm};
-use crate::history::{self, BEFORE_QUEUE, BEFORE_SWAPS, OLDER, PREVIOUS, PREVIOUS_PROTOCOL, future};
+use crate::history::{self, BEFORE_SWAPS, OLDER, PREVIOUS, PREVIOUS_PROTOCOL, future};
 use crate::package::{sizes, tarball};
 use crate::published::{self, unpacked};
 use crate::releases::{dist, semver};
@@ -73,19 +73,17 @@ fn builds() -> Vec<Part> {
     vec![
         package("build/package", package::assemble).needs(&[Tools(&[NODE, NPM])]),
         package("build/examples", package::build_examples).after(&["build/package"]),
-        package("build/other-packages", || {
-            history::package(PREVIOUS_PROTOCOL).and_then(|()| future::package())
-        })
-        .needs(&[Commit(PREVIOUS_PROTOCOL)])
-        .after(&["build/package"]),
-        build("build/previous", || history::build_program(PREVIOUS_PROTOCOL))
+        package("build/other-packages", || history::build_packages().and_then(|()| future::package()))
+            .needs(&[Commit(PREVIOUS), Commit(PREVIOUS_PROTOCOL)])
+            .after(&["build/package"]),
+        build("build/previous", history::build_programs)
             .after(&["build/native"])
-            .needs(&[Commit(PREVIOUS_PROTOCOL)]),
+            .needs(&[Commit(PREVIOUS), Commit(PREVIOUS_PROTOCOL)]),
         build("build/wasm-tests", wasm::build).needs(BINDGEN),
         build("build/rust-tabs", rust_tabs::build).needs(&[Wasm]),
         build("build/crates", published::unpack),
         package("build/old-releases", history::build_old_releases)
-            .needs(&[Commit(BEFORE_SWAPS), Commit(BEFORE_QUEUE)])
+            .needs(&[Commit(BEFORE_SWAPS), Commit(PREVIOUS)])
             .after(&["build/previous"]),
         build("build/chat", consumer::build_chat).needs(&[Commit("HEAD")]),
     ]

@@ -1,15 +1,20 @@
-//! Copies of an upgraded seat, beside seats of the previous release.
+//! Copies of an upgraded seat, beside seats of an earlier release.
+
+use std::path::Path;
 
 use paxoskv_harness::processes::{Signal, program};
-use xtask::history::{self, PREVIOUS_PROTOCOL};
 
 use crate::membership::refusals::copy_folder;
-use crate::upgrade::seats::of_before;
+use crate::upgrade::seats::{of_before, with_each_release};
 
 #[test]
 fn copies_that_both_voted_stop_beside_older_seats() {
+    with_each_release(assert_copies_stop);
+}
+
+fn assert_copies_stop(before: &Path) {
     for upgraded in [&[2][..], &[2, 3]] {
-        let mut cluster = of_before(&history::program(PREVIOUS_PROTOCOL));
+        let mut cluster = of_before(before);
         for &seat in upgraded {
             cluster.stop(seat, Signal::SIGTERM);
             cluster.start_program(seat, program());

@@ -1,4 +1,4 @@
-//! `paxoskv upgrade`, and the locks of both releases before and after an upgrade is finished.
+//! `paxoskv upgrade` from the previous protocol version, and the locks of both releases before and after it finishes.
 
 use std::path::Path;
 

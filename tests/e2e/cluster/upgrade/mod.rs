@@ -1,7 +1,8 @@
-//! Upgrades from the previous release.
+//! Upgrades from earlier releases.
 
 mod copies;
 mod finishing;
+pub(crate) mod instances;
 mod seats;
 mod skipping;
 mod ttl;

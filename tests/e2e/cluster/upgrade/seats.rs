@@ -1,17 +1,25 @@
-//! Nodes of two versions of the program, whose protocols differ, are one cluster.
+//! Nodes of two releases form one cluster.
 
 use std::path::Path;
 
 use paxoskv_harness::history::judge;
 use paxoskv_harness::processes::{Cluster, Holder, Process, Signal, instead, program, until};
-use xtask::history::{self, PREVIOUS_PROTOCOL};
+use xtask::history::{self, COMPATIBLE};
 
 use crate::faults::kill::{length, load};
 
 /// A holder gives its lock up after half of this without an answer. A busy machine can stall for the default's half.
 pub(super) const GRACE: [&str; 2] = ["--session-grace", "20s"];
 
-/// Three seats that run the program as it was before.
+/// Runs a test with the binary of each earlier release that can hold seats beside today's.
+pub(super) fn with_each_release(test: fn(&Path)) {
+    for commit in COMPATIBLE {
+        println!("with {commit:.8}");
+        test(&history::program(commit));
+    }
+}
+
+/// Three seats that run the binary of an earlier release.
 pub(crate) fn of_before(before: &Path) -> Cluster {
     let mut cluster = Cluster::new(&GRACE);
     for seat in 1..=3 {
@@ -30,8 +38,11 @@ pub(super) fn restart(cluster: &mut Cluster, seat: u8, program: &Path) {
 
 #[test]
 fn seats_are_upgraded_one_by_one_and_one_goes_back() {
-    let before = history::program(PREVIOUS_PROTOCOL);
-    let mut cluster = of_before(&before);
+    with_each_release(assert_rolling_upgrade);
+}
+
+fn assert_rolling_upgrade(before: &Path) {
+    let mut cluster = of_before(before);
     let file = cluster.folder().join("history");
     let load = load(&cluster, &file, "--keys 5 --gets 40 --erases 10 --clients 8");
     let grown = || {
@@ -39,8 +50,8 @@ fn seats_are_upgraded_one_by_one_and_one_goes_back() {
         until("load", || (length(&file) > so_far).then_some(()));
     };
     let mut held = Holder::start(&cluster, program(), "upgraded", &GRACE);
-    let older_client = Holder::start(&cluster, &before, "older client", &GRACE);
-    let (new, old) = (program(), before.as_path());
+    let older_client = Holder::start(&cluster, before, "older client", &GRACE);
+    let (new, old) = (program(), before);
     for (seat, program) in [(1, new), (2, new), (2, old), (3, new), (2, new)] {
         grown();
         held.restart(&mut cluster, seat, Signal::SIGTERM, program);
@@ -60,26 +71,34 @@ fn seats_are_upgraded_one_by_one_and_one_goes_back() {
     cluster.unharmed();
 }
 
-/// A restored cluster starts with a finished upgrade, so going back takes the previous release's own `restore`.
+/// A restored cluster starts with a finished upgrade, so going back to the previous protocol version takes that
+/// release's own `restore`.
 #[test]
 fn the_previous_release_restores_a_backup_of_this_one() {
-    let (before, mut cluster) = (history::program(PREVIOUS_PROTOCOL), Cluster::up(&[]));
+    with_each_release(assert_restores_backup);
+}
+
+fn assert_restores_backup(before: &Path) {
+    let mut cluster = Cluster::up(&[]);
     cluster.run(1, &["put", "kept", "1"]).done();
     let file = cluster.folder().join("backup").display().to_string();
     cluster.run(1, &["backup", &file]).done();
     (1..=3).for_each(|seat| cluster.kill(seat));
     std::fs::remove_dir_all(cluster.data(1)).unwrap();
     let restore = ["restore", &file, "--data", &cluster.data(1).display().to_string()];
-    Process::start_by(&instead(&before), &restore, b"").end().done();
-    cluster.start_program(1, &before).seats(true, 1);
+    Process::start_by(&instead(before), &restore, b"").end().done();
+    cluster.start_program(1, before).seats(true, 1);
     assert_eq!(cluster.json(1, &["get", "kept"])["value"], 1);
 }
 
 #[test]
 fn a_store_that_is_taken_out_ends_its_node_whatever_the_others_speak() {
-    let before = history::program(PREVIOUS_PROTOCOL);
-    for (seats, others) in [(program(), before.as_path()), (&before, program())] {
-        let mut cluster = of_before(&before);
+    with_each_release(assert_replaced_node_exits);
+}
+
+fn assert_replaced_node_exits(before: &Path) {
+    for (seats, others) in [(program(), before), (before, program())] {
+        let mut cluster = of_before(before);
         for (seat, program) in [(1, others), (2, others), (3, seats)] {
             restart(&mut cluster, seat, program);
         }

@@ -1,19 +1,24 @@
-//! Mutable keys and TTL locks in clusters that the previous release has bootstrapped.
+//! Mutable keys and TTL locks in clusters that an earlier release has bootstrapped.
+
+use std::path::Path;
 
 use paxoskv_harness::processes::{Cluster, Signal, program};
-use xtask::history::{self, PREVIOUS_PROTOCOL};
+use xtask::history::{self, PREVIOUS};
 
 use crate::cli::swaps::cli;
 use crate::http::sessions::{at, session_of};
-use crate::upgrade::seats::of_before;
+use crate::upgrade::seats::{of_before, restart, with_each_release};
 
 #[test]
 fn revisions_and_ttl_locks_survive_an_upgrade_and_a_downgrade() {
-    let before = history::program(PREVIOUS_PROTOCOL);
-    let mut cluster = of_before(&before);
+    with_each_release(assert_revisions_and_ttl_locks_survive);
+}
+
+fn assert_revisions_and_ttl_locks_survive(before: &Path) {
+    let mut cluster = of_before(before);
     cli(&cluster, 1, "set k 0").done();
     let session = session_of(&at(&cluster, 1, "POST /v1/locks/kept?ttl=10m"));
-    let (new, old, mut revision) = (program(), before.as_path(), 0);
+    let (new, old, mut revision) = (program(), before, 0);
     for (restarted, program) in [(1, new), (2, new), (2, old), (3, new), (2, new)] {
         cluster.stop(restarted, Signal::SIGTERM);
         cluster.start_program(restarted, program);
@@ -36,8 +41,11 @@ fn revisions_and_ttl_locks_survive_an_upgrade_and_a_downgrade() {
 
 #[test]
 fn shared_locks_stay_held_through_an_upgrade_and_a_downgrade() {
-    let before = history::program(PREVIOUS_PROTOCOL);
-    let mut cluster = of_before(&before);
+    with_each_release(assert_shared_locks_stay_held);
+}
+
+fn assert_shared_locks_stay_held(before: &Path) {
+    let mut cluster = of_before(before);
     let mut tokens = Vec::new();
     let mut take = |cluster: &Cluster, seat, options: &str| {
         let answer = at(cluster, seat, &format!("POST /v1/locks/store?ttl=10m&wait=30s{options}")).is(200);
@@ -48,7 +56,7 @@ fn shared_locks_stay_held_through_an_upgrade_and_a_downgrade() {
         at(cluster, seat, &format!("DELETE /v1/locks/store?session={session}")).is(204);
     };
     let mut readers = vec![take(&cluster, 1, "&shared=true"), take(&cluster, 2, "&shared=true")];
-    let (new, old) = (program(), before.as_path());
+    let (new, old) = (program(), before);
     for (restarted, program) in [(1, new), (2, new), (2, old), (3, new), (2, new)] {
         cluster.stop(restarted, Signal::SIGTERM);
         cluster.start_program(restarted, program);
@@ -75,5 +83,28 @@ fn shared_locks_stay_held_through_an_upgrade_and_a_downgrade() {
         release(&cluster, other, &writer);
     }
     assert!(tokens.is_sorted_by(|earlier, later| earlier < later), "{tokens:?}");
+    cluster.unharmed();
+}
+
+/// The previous release finishes the upgrade at bootstrap, and every seat can still go back to it.
+#[test]
+fn a_counting_lock_stays_full_through_an_upgrade_and_a_downgrade() {
+    const TAKE: &str = "POST /v1/locks/pool?limit=2&ttl=10m&wait=30s";
+    let before = history::program(PREVIOUS);
+    let mut cluster = of_before(&before);
+    let mut holders = [1, 2].map(|seat| at(&cluster, seat, TAKE).is(200));
+    for program in [program(), &before] {
+        for (seat, other) in [(1, 2), (2, 3), (3, 1)] {
+            restart(&mut cluster, seat, program);
+            at(&cluster, seat, "POST /v1/locks/pool?limit=2&wait=0s").is(409);
+            // The first holder stays, and the second place passes on.
+            at(&cluster, seat, &format!("DELETE /v1/locks/pool?session={}", session_of(&holders[1]))).is(204);
+            let next = at(&cluster, other, TAKE).is(200);
+            assert!(next.json()["token"].as_u64() > holders[1].json()["token"].as_u64());
+            holders[1] = next;
+            assert_eq!(cluster.json(seat, &["upgrade"])["finished"], true);
+        }
+    }
+    at(&cluster, 1, &format!("PUT /v1/sessions/{}", session_of(&holders[0]))).is(200);
     cluster.unharmed();
 }

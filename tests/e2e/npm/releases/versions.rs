@@ -9,13 +9,12 @@ use crate::tabs::rooms::relay;
 in_all_browsers!(
     a_lite_tab_without_swaps_blocks_new_mutable_keys: long,
     a_release_that_speaks_no_version_of_today_takes_over: long_in_firefox,
-    tabs_without_the_queue_make_way_for_it: long,
     tabs_without_swaps_make_way: long,
-    a_busy_holder_without_the_queue_is_waited_for: long,
     tabs_of_two_releases_are_one_cluster_in_memory: long_in_firefox,
     tabs_of_two_releases_share_stores_and_the_lock_queue: long_in_firefox,
     tabs_of_two_releases_share_mutable_keys: long_in_firefox,
     old_tabs_take_counting_holders_as_exclusive: long_in_firefox,
+    tabs_of_two_releases_share_a_counting_lock: long_in_firefox,
     parties_of_two_releases_meet_at_a_barrier: long_in_firefox,
     an_old_page_cannot_open_a_new_cluster: long_in_firefox,
 );
@@ -33,6 +32,20 @@ fn joined(browser: &Browser, url: &str, options: Json) -> Tab {
     let tab = browser.open(url);
     tab.join("demo", options);
     tab
+}
+
+/// Runs a test with the directory of each earlier package that can hold seats beside today's, on a new origin.
+fn with_each_release(kind: Kind, test: impl Fn(&Browser, &Site, &str)) {
+    let browser = Browser::start(kind);
+    for package in ["before", "previous-protocol"] {
+        println!("with /{package}");
+        test(&browser, &Site::new(), package);
+    }
+}
+
+/// The old tab joins first, and so bootstraps the cluster.
+fn old_and_new(browser: &Browser, site: &Site, package: &str, options: &Json) -> [Tab; 2] {
+    [format!("{}{package}.html", site.url()), site.url()].map(|url| joined(browser, &url, options.clone()))
 }
 
 /// It keeps its data in a newer version of the browser's database, too. The fourth of the older tabs has no seat, and no store.
@@ -62,26 +75,6 @@ fn a_release_that_speaks_no_version_of_today_takes_over(kind: Kind) {
     assert_eq!(older[0].thrown_by_joining("demo", json!({})).as_deref(), Some("Outdated"));
 }
 
-/// They ask the cluster for locks, and know nothing of the queue. The fourth has no seat.
-fn tabs_without_the_queue_make_way_for_it(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let older = [(); 4].map(|()| joined(&browser, &site.before_queue_url(), json!({})));
-    assert_eq!(older[0].put("before", json!(1))["won"], true);
-    older[3].run(HOLD);
-    let new = joined(&browser, &site.url(), json!({}));
-    for tab in &older {
-        assert_eq!(tab.run("return (await cluster.closed).code"), "Outdated");
-    }
-    assert_eq!(older[3].run("return outcome"), "lost");
-    assert_eq!(new.get("before")["value"], 1);
-    new.run(HOLD);
-    new.up(3);
-    new.close();
-    // A page from a cache finds all seats free. It could not know whether a newer tab hangs, and holds a lock.
-    let thrown = older[0].attempt("await paxos.join('demo')", Json::Null).unwrap_err();
-    assert!(thrown.message.contains("newer release"), "{thrown}");
-}
-
 /// They share the lock queue with this release, but no protocol version.
 fn tabs_without_swaps_make_way(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
@@ -93,73 +86,67 @@ fn tabs_without_swaps_make_way(kind: Kind) {
     new.run(HOLD);
 }
 
-/// It is too busy to hear that it is outdated, while the tab that has the seats makes way at once. It waits for no seat, which would hold up the newer tab anyway.
-fn a_busy_holder_without_the_queue_is_waited_for(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let [_seats, holder] =
-        [json!({}), json!({ "seat": [] })].map(|options| joined(&browser, &site.before_queue_url(), options));
-    let new = browser.tab(&site);
-    holder.run(HOLD);
-    crate::tabs::hanging::make_busy(&holder, &new, 6);
-    let granted = new.run("return (await paxos.join('demo')).lock('door', () => Date.now())");
-    assert!(granted.as_u64() >= holder.run("return done").as_u64());
-}
-
 fn tabs_of_two_releases_share_mutable_keys(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    for entry in ["paxoskv.js", "lite.js"] {
-        let [old, new] = browser.tabs(&site);
-        for (tab, package) in [(&old, "before"), (&new, "pkg")] {
-            let join = "window.cluster = await (await import(given)).join('demo')";
-            tab.run_with(join, json!(format!("/{package}/{entry}")));
+    with_each_release(kind, |browser, site, package| {
+        for entry in ["paxoskv.js", "lite.js"] {
+            let [old, new] = browser.tabs(site);
+            for (tab, package) in [(&old, package), (&new, "pkg")] {
+                let join = "window.cluster = await (await import(given)).join('demo')";
+                tab.run_with(join, json!(format!("/{package}/{entry}")));
+            }
+            for (revision, (one, other)) in [(&old, &new), (&new, &old), (&old, &new)].into_iter().enumerate()
+            {
+                assert_eq!(
+                    one.run_with("return cluster.set('k', given)", json!(revision))["revision"],
+                    revision
+                );
+                assert_eq!(other.get("k")["value"], revision);
+                one.run(HOLD);
+                assert_eq!(other.run(TRY), false);
+                assert_eq!(one.run("end(); return outcome"), "released");
+            }
         }
-        for (revision, (one, other)) in [(&old, &new), (&new, &old), (&old, &new)].into_iter().enumerate() {
-            assert_eq!(one.run_with("return cluster.set('k', given)", json!(revision))["revision"], revision);
-            assert_eq!(other.get("k")["value"], revision);
-            one.run(HOLD);
-            assert_eq!(other.run(TRY), false);
-            assert_eq!(one.run("end(); return outcome"), "released");
-        }
-    }
+    });
 }
 
 /// Tabs that keep their seats in memory ask the cluster for locks, in both releases.
 fn tabs_of_two_releases_are_one_cluster_in_memory(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let [old, new] =
-        [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({ "memory": true })));
-    for (one, other, key) in [(&old, &new, "older"), (&new, &old, "newer")] {
-        assert_eq!(one.put(key, json!(1))["won"], true);
-        assert_eq!(other.get(key)["value"], 1);
-        one.run(HOLD);
-        assert_eq!(other.run(TRY), false);
-        assert_eq!(one.run("end(); return outcome"), "released");
-    }
+    with_each_release(kind, |browser, site, package| {
+        let [old, new] = old_and_new(browser, site, package, &json!({ "memory": true }));
+        for (one, other, key) in [(&old, &new, "older"), (&new, &old, "newer")] {
+            assert_eq!(one.put(key, json!(1))["won"], true);
+            assert_eq!(other.get(key)["value"], 1);
+            one.run(HOLD);
+            assert_eq!(other.run(TRY), false);
+            assert_eq!(one.run("end(); return outcome"), "released");
+        }
+    });
 }
 
 fn tabs_of_two_releases_share_stores_and_the_lock_queue(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let [old, new] = [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({})));
-    new.gets_a_seat();
-    let mut last = None;
-    for (one, other, key) in [(&old, &new, "older"), (&new, &old, "newer")] {
-        assert_eq!(one.put(key, json!(1))["won"], true);
-        assert_eq!(other.get(key)["value"], 1);
-        one.run(HOLD);
-        assert_eq!(other.run(TRY), false);
-        assert_eq!(one.run("end(); return outcome"), "released");
-        let token = other.run("return cluster.lock('door', (held) => held.fencingToken)").as_u64();
-        assert!(token > last, "{token:?} after {last:?}");
-        last = token;
-    }
-    old.close();
-    new.up(3);
-    assert_eq!(new.get("older")["value"], 1);
+    with_each_release(kind, |browser, site, package| {
+        let [old, new] = old_and_new(browser, site, package, &json!({}));
+        new.gets_a_seat();
+        let mut last = None;
+        for (one, other, key) in [(&old, &new, "older"), (&new, &old, "newer")] {
+            assert_eq!(one.put(key, json!(1))["won"], true);
+            assert_eq!(other.get(key)["value"], 1);
+            one.run(HOLD);
+            assert_eq!(other.run(TRY), false);
+            assert_eq!(one.run("end(); return outcome"), "released");
+            let token = other.run("return cluster.lock('door', (held) => held.fencingToken)").as_u64();
+            assert!(token > last, "{token:?} after {last:?}");
+            last = token;
+        }
+        old.close();
+        new.up(3);
+        assert_eq!(new.get("older")["value"], 1);
+    });
 }
 
 fn old_tabs_take_counting_holders_as_exclusive(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let [old, new] = [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({})));
+    let [old, new] = [site.previous_protocol_url(), site.url()].map(|url| joined(&browser, &url, json!({})));
     let try_with = "return cluster.lock('door', { ...given, ifAvailable: true }, Boolean)";
     new.run(&HOLD.replace("'door',", "'door', { limit: 2 },"));
     assert_eq!(new.run_with(try_with, json!({ "limit": 2 })), true);
@@ -171,21 +158,40 @@ fn old_tabs_take_counting_holders_as_exclusive(kind: Kind) {
     assert_eq!(new.run_with(try_with, json!({ "limit": 2 })), false);
 }
 
-fn parties_of_two_releases_meet_at_a_barrier(kind: Kind) {
+/// The new tab bootstraps the cluster, so the previous release must also open the stores that it leaves.
+fn tabs_of_two_releases_share_a_counting_lock(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let [old, new] = [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({})));
-    let arrive = "window.opened = cluster.barrier(given, 2, { timeout: 30_000 }).then(() => 'open', ({ code }) => code)";
-    for (first, second, name) in [(&old, &new, "old first"), (&new, &old, "new first")] {
-        first.run_with(arrive, json!(name));
-        second.run_with(arrive, json!(name));
-        assert_eq!([first, second].map(|tab| tab.run("return opened")), ["open", "open"], "{name}");
-    }
+    let [new, old] = [site.url(), site.before_url()].map(|url| joined(&browser, &url, json!({})));
+    let [hold, try_lock] =
+        [HOLD.replace("'door',", "'door', { limit: 2 },"), TRY.replace('{', "{ limit: 2,")];
+    assert_eq!(new.put("k", json!(1))["won"], true);
+    new.run(&hold);
+    old.run(&hold);
+    assert_eq!([&new, &old].map(|tab| tab.run(&try_lock)), [false, false]);
+    assert_eq!(new.run("end(); return outcome"), "released");
+    assert_eq!(old.run(&try_lock), true);
+    new.close();
+    old.up(3);
+    assert_eq!(old.get("k")["value"], 1);
+}
+
+fn parties_of_two_releases_meet_at_a_barrier(kind: Kind) {
+    with_each_release(kind, |browser, site, package| {
+        let [old, new] = old_and_new(browser, site, package, &json!({}));
+        let arrive = "window.opened = cluster.barrier(given, 2, { timeout: 30_000 })
+            .then(() => 'open', ({ code }) => code)";
+        for (first, second, name) in [(&old, &new, "old first"), (&new, &old, "new first")] {
+            first.run_with(arrive, json!(name));
+            second.run_with(arrive, json!(name));
+            assert_eq!([first, second].map(|tab| tab.run("return opened")), ["open", "open"], "{name}");
+        }
+    });
 }
 
 /// A new cluster starts with a finished upgrade, so its stores have a newer format.
 fn an_old_page_cannot_open_a_new_cluster(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let (new, old) = (joined(&browser, &site.url(), json!({})), browser.open(&site.before_url()));
+    let (new, old) = (joined(&browser, &site.url(), json!({})), browser.open(&site.previous_protocol_url()));
     old.ready();
     new.up(3);
     assert_eq!(new.put("before", json!(1))["won"], true);

@@ -213,6 +213,7 @@ fn options_are_applied_or_refused(kind: Kind) {
 
 fn javascript_tabs_never_share_locks_with_rust_tabs(kind: Kind) {
     never_share_locks(kind, Site::before_url, "Rust tabs use");
+    never_share_locks(kind, Site::previous_protocol_url, "Rust tabs use");
 }
 
 fn tabs_without_swaps_never_share_locks_with_rust_tabs(kind: Kind) {
