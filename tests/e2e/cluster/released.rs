@@ -6,11 +6,12 @@ use std::process::Command;
 use paxoskv::json::from_cbor;
 use paxoskv::storage::LogStorage;
 use paxoskv_harness::http::ask;
-use paxoskv_harness::processes::{Cluster, run, write_secret};
+use paxoskv_harness::processes::{Cluster, program, run, write_secret};
 use paxoskv_links::ticket::Ticket;
 use serde_json::{Value as Json, json};
 
-use crate::http::sessions::at;
+use crate::http::sessions::{at, session_of};
+use crate::upgrade::instances;
 
 /// The name of the cluster in every fixture.
 const NAME: &str = "bar";
@@ -28,16 +29,22 @@ fn read_json(file: &Path) -> Json {
 
 /// A stopped cluster with a copy of an archive's data directories, and the archive's `expected.json`.
 pub(crate) fn unpack(commit: &str, archive: &str) -> (Cluster, Json) {
-    let cluster = Cluster::new(&GRACE);
-    let mut tar = Command::new("tar");
-    tar.arg("-xzf").arg(fixture(commit, archive)).args(["--strip-components=1", "-C"]).arg(cluster.folder());
-    assert!(tar.status().unwrap().success());
+    let (cluster, expected) = extract(commit, archive);
     for seat in 1..=3 {
         let unpacked = cluster.folder().join(seat.to_string());
         if unpacked.exists() {
             std::fs::rename(unpacked, cluster.data(seat)).unwrap();
         }
     }
+    (cluster, expected)
+}
+
+/// Like [`unpack`], but the directories keep their names.
+fn extract(commit: &str, archive: &str) -> (Cluster, Json) {
+    let cluster = Cluster::new(&GRACE);
+    let mut tar = Command::new("tar");
+    tar.arg("-xzf").arg(fixture(commit, archive)).args(["--strip-components=1", "-C"]).arg(cluster.folder());
+    assert!(tar.status().unwrap().success());
     let expected = read_json(&cluster.folder().join("expected.json"));
     (cluster, expected)
 }
@@ -173,10 +180,80 @@ fn opens_the_stores_of_50c40b7e() {
     assert_opens("50c40b7e", "cluster.tar.gz");
 }
 
-/// The remaining time is not stored, so the key is alive however old the fixture is.
+#[test]
+fn opens_the_stores_of_9b4f515e() {
+    assert_record_format("9b4f515e", "cluster.tar.gz", 8);
+    assert_opens("9b4f515e", "cluster.tar.gz");
+}
+
+/// Three seats and a spare resume their stores, although all have new addresses.
+#[test]
+fn opens_the_instance_directories_of_9b4f515e() {
+    let (cluster, expected) = extract("9b4f515e", "instances.tar.gz");
+    let _instances = [1, 2, 3, 4].map(|number| instances::start(&cluster, NAME, 4, number, program()));
+    instances::wait_until_ready(&cluster, 4);
+    assert_eq!(json!(instances::stores(&cluster)), expected["stores"]);
+    assert!(!cluster.folder().join("5").exists(), "an instance has rejected its directory");
+    assert_values(&cluster, 4, &expected);
+    for (wanted, found) in fill_vacant(&cluster, &expected) {
+        assert_eq!(found, wanted);
+    }
+    let (last, next) = tokens(&cluster, &expected);
+    assert_eq!(next, last + 1);
+    assert_revisions_and_ttl_lock(&cluster, &expected);
+}
+
+#[test]
+fn a_released_counting_lock_stays_full() {
+    let (mut cluster, expected) = unpack("9b4f515e", "cluster.tar.gz");
+    start_all(&mut cluster);
+    assert_eq!(cluster.json(1, &["upgrade"])["finished"], true);
+    let counted = &expected["counted"];
+    let (name, holders) = (counted["name"].as_str().unwrap(), counted["holders"].as_array().unwrap());
+    let take = format!("POST /v1/locks/{name}?limit={}&ttl=10m", counted["limit"]);
+    let mut last = holders.iter().map(|holder| holder["token"].as_u64()).max().unwrap();
+    for holder in holders {
+        let (session, token) = (holder["session"].as_str().unwrap(), &holder["token"]);
+        let renewed = at(&cluster, 1, &format!("PUT /v1/sessions/{session}")).is(200).json();
+        assert_eq!(renewed["ttl_ms"], holder["ttl_ms"]);
+        at(&cluster, 2, &format!("{take}&wait=0s")).is(409);
+        at(&cluster, 3, &format!("DELETE /v1/locks/{name}?session={session}&token={token}")).is(204);
+        let next = at(&cluster, 2, &format!("{take}&wait=30s")).is(200).json()["token"].as_u64();
+        assert!(next > last, "{next:?} after {last:?}");
+        last = next;
+    }
+    at(&cluster, 1, &format!("{take}&wait=0s")).is(409);
+}
+
+#[test]
+fn a_released_shared_lock_continues() {
+    /// `expected.json` does not list this lock.
+    const LOCK: &str = "/v1/locks/once-shared";
+    /// The token that the release itself grants next.
+    const NEXT_TOKEN: u64 = 3;
+    let (mut cluster, _) = unpack("9b4f515e", "cluster.tar.gz");
+    start_all(&mut cluster);
+    let take = |seat, options: &str| at(&cluster, seat, &format!("POST {LOCK}?ttl=10m&{options}"));
+    let release = |holder| at(&cluster, 3, &format!("DELETE {LOCK}?session={}", session_of(holder))).is(204);
+    let writer = take(1, "wait=30s").is(200);
+    assert_eq!(writer.json()["token"], NEXT_TOKEN);
+    take(2, "shared=true&wait=0s").is(409);
+    release(&writer);
+    for seat in [1, 2] {
+        let reader = take(seat, "shared=true&wait=30s").is(200);
+        assert!(reader.json()["token"].as_u64() > Some(NEXT_TOKEN));
+    }
+    take(3, "wait=0s").is(409);
+}
+
+/// Time counts only while the cluster runs, so the key is alive however old the fixture is.
 #[test]
 fn a_released_key_keeps_its_sliding_expiry() {
-    let (mut cluster, expected) = unpack("50c40b7e", "cluster.tar.gz");
+    ["50c40b7e", "9b4f515e"].into_iter().for_each(assert_sliding_expiry);
+}
+
+fn assert_sliding_expiry(commit: &str) {
+    let (mut cluster, expected) = unpack(commit, "cluster.tar.gz");
     start_all(&mut cluster);
     let key = &expected["sliding"];
     let found = call(&cluster, 1, "get", key, &["--show-expiry"]);
@@ -190,14 +267,18 @@ fn a_released_key_keeps_its_sliding_expiry() {
     assert_eq!(renewed["revision"], key["revision"].as_u64().unwrap() + 1);
 }
 
-#[test]
-fn opens_stores_of_record_format_7() {
-    let (cluster, _) = unpack("25931697", "expired.tar.gz");
+fn assert_record_format(commit: &str, archive: &str, format: u32) {
+    let (cluster, _) = unpack(commit, archive);
     for seat in 1..=3 {
         let records = LogStorage::read(&cluster.data(seat)).unwrap();
         let meta = records.iter().find(|record| from_cbor(&record.key) == "meta").unwrap();
-        assert_eq!(from_cbor(&meta.value)[0], 7);
+        assert_eq!(from_cbor(&meta.value)[0], format);
     }
+}
+
+#[test]
+fn opens_stores_of_record_format_7() {
+    assert_record_format("25931697", "expired.tar.gz", 7);
     assert_opens("25931697", "expired.tar.gz");
 }
 
@@ -207,17 +288,22 @@ fn released_revisions_and_ttl_locks_continue() {
     assert_continues("25931697", "cluster.tar.gz");
     assert_continues("25931697", "expired.tar.gz");
     assert_continues("50c40b7e", "cluster.tar.gz");
+    assert_continues("9b4f515e", "cluster.tar.gz");
 }
 
 fn assert_continues(commit: &str, archive: &str) {
     let (mut cluster, expected) = unpack(commit, archive);
     start_all(&mut cluster);
-    for key in keys(&expected, false) {
-        assert_eq!(call(&cluster, 1, "get", key, &[])["revision"], key["revision"], "{}", key["key"]);
+    assert_revisions_and_ttl_lock(&cluster, &expected);
+}
+
+fn assert_revisions_and_ttl_lock(cluster: &Cluster, expected: &Json) {
+    for key in keys(expected, false) {
+        assert_eq!(call(cluster, 1, "get", key, &[])["revision"], key["revision"], "{}", key["key"]);
         if let Some(revision) = key["revision"].as_u64() {
             let version = format!("{}.{revision}", key["generation"]);
             assert_eq!(
-                call(&cluster, 2, "swap", key, &["1", "--if-version", &version])["revision"],
+                call(cluster, 2, "swap", key, &["1", "--if-version", &version])["revision"],
                 revision + 1
             );
         }
@@ -225,12 +311,12 @@ fn assert_continues(commit: &str, archive: &str) {
     let held = &expected["held"];
     let (session, token) = (held["session"].as_str().unwrap(), held["token"].as_u64().unwrap());
     assert_eq!(
-        at(&cluster, 1, &format!("PUT /v1/sessions/{session}")).is(200).json()["ttl_ms"],
+        at(cluster, 1, &format!("PUT /v1/sessions/{session}")).is(200).json()["ttl_ms"],
         held["ttl_ms"]
     );
-    at(&cluster, 2, "POST /v1/locks/held?wait=0s").is(409);
-    at(&cluster, 3, &format!("DELETE /v1/locks/held?session={session}&token={token}")).is(204);
-    assert_eq!(at(&cluster, 2, "POST /v1/locks/held?wait=30s").is(200).json()["token"], token + 1);
+    at(cluster, 2, "POST /v1/locks/held?wait=0s").is(409);
+    at(cluster, 3, &format!("DELETE /v1/locks/held?session={session}&token={token}")).is(204);
+    assert_eq!(at(cluster, 2, "POST /v1/locks/held?wait=30s").is(200).json()["token"], token + 1);
 }
 
 #[test]
@@ -242,6 +328,7 @@ fn inspects_and_restores_released_backups() {
         ("25931697", "cluster.tar.gz"),
         ("25931697", "expired.tar.gz"),
         ("50c40b7e", "cluster.tar.gz"),
+        ("9b4f515e", "cluster.tar.gz"),
     ] {
         let (mut cluster, expected) = unpack(commit, archive);
         let backup = cluster.folder().join("backup");
@@ -277,7 +364,7 @@ fn cluster_for(credentials: &Json) -> Cluster {
 
 #[test]
 fn accepts_the_tickets_of_all_releases() {
-    for commit in ["c282ff8", "32a7b04", "ebff1d1", "25931697", "50c40b7e"] {
+    for commit in ["c282ff8", "32a7b04", "ebff1d1", "25931697", "50c40b7e", "9b4f515e"] {
         let credentials = read_json(&fixture(commit, "credentials.json"));
         let text = credentials["ticket"].as_str().unwrap();
         let ticket: Ticket = text.parse().unwrap();
@@ -290,12 +377,12 @@ fn accepts_the_tickets_of_all_releases() {
 
 #[test]
 fn released_passes_permit_what_they_did() {
-    ["32a7b04", "ebff1d1", "25931697", "50c40b7e"].into_iter().for_each(assert_passes);
+    ["32a7b04", "ebff1d1", "25931697", "50c40b7e", "9b4f515e"].into_iter().for_each(assert_passes);
 }
 
 #[test]
 fn a_released_metrics_pass_permits_only_metrics() {
-    ["25931697", "50c40b7e"].into_iter().for_each(assert_metrics_pass);
+    ["25931697", "50c40b7e", "9b4f515e"].into_iter().for_each(assert_metrics_pass);
 }
 
 fn assert_metrics_pass(commit: &str) {

@@ -22,6 +22,11 @@ in_both_browsers!(
     opens_the_room_of_50c40b7e: long_in_firefox,
     opens_the_shrunk_room_of_50c40b7e: long_in_firefox,
     opens_the_recovered_room_of_50c40b7e: long_in_firefox,
+    opens_the_seats_of_9b4f515e: long_in_firefox,
+    opens_the_lite_database_of_9b4f515e: long_in_firefox,
+    opens_the_room_of_9b4f515e: long_in_firefox,
+    opens_the_shrunk_room_of_9b4f515e: long_in_firefox,
+    opens_the_recovered_room_of_9b4f515e: long_in_firefox,
 );
 
 const DATA: &str = include_str!("../../../web/tests/releases/data.js");
@@ -78,8 +83,16 @@ fn opens_the_seats_of_50c40b7e(kind: Kind) {
     opens_whole(kind, "50c40b7e/indexed-db.json", "/pkg/paxoskv.js");
 }
 
+fn opens_the_seats_of_9b4f515e(kind: Kind) {
+    opens_whole(kind, "9b4f515e/indexed-db.json", "/pkg/paxoskv.js");
+}
+
 fn opens_the_lite_database_of_50c40b7e(kind: Kind) {
     opens_whole(kind, "50c40b7e/lite.json", "/pkg/lite.js");
+}
+
+fn opens_the_lite_database_of_9b4f515e(kind: Kind) {
+    opens_whole(kind, "9b4f515e/lite.json", "/pkg/lite.js");
 }
 
 fn opens_the_room_of_ebff1d1(kind: Kind) {
@@ -94,6 +107,10 @@ fn opens_the_room_of_50c40b7e(kind: Kind) {
     opens_room(kind, "50c40b7e/room.json");
 }
 
+fn opens_the_room_of_9b4f515e(kind: Kind) {
+    opens_room(kind, "9b4f515e/room.json");
+}
+
 fn opens_the_shrunk_room_of_25931697(kind: Kind) {
     opens_shrunk_room(kind, "25931697/shrunk-room.json");
 }
@@ -102,9 +119,21 @@ fn opens_the_shrunk_room_of_50c40b7e(kind: Kind) {
     opens_shrunk_room(kind, "50c40b7e/shrunk-room.json");
 }
 
-/// Both devices use the old ticket. The creator is alone at first, so only its stored bookmark can name the successor.
+fn opens_the_shrunk_room_of_9b4f515e(kind: Kind) {
+    opens_shrunk_room(kind, "9b4f515e/shrunk-room.json");
+}
+
 fn opens_the_recovered_room_of_50c40b7e(kind: Kind) {
-    let text = read("50c40b7e/recovered-room.json");
+    opens_recovered_room(kind, "50c40b7e/recovered-room.json");
+}
+
+fn opens_the_recovered_room_of_9b4f515e(kind: Kind) {
+    opens_recovered_room(kind, "9b4f515e/recovered-room.json");
+}
+
+/// Both devices use the old ticket. The creator is alone at first, so only its stored bookmark can name the successor.
+fn opens_recovered_room(kind: Kind, fixture: &str) {
+    let text = read(fixture);
     let fixture: Json = serde_json::from_str(&text).unwrap();
     let (browser, (_relay, address)) = (Browser::start(kind), relay(&[]));
     let sites = [(); 2].map(|()| Site::new());

@@ -3,6 +3,7 @@
 import { createInterface } from "node:readline";
 
 import { join } from "../../pkg/node.js";
+import { fill } from "../releases/data.js";
 
 const cluster = await join("jobs", JSON.parse(process.env.OPTIONS));
 let lock;
@@ -19,6 +20,8 @@ const commands = {
     return { isHeld: !lock.signal.aborted };
   },
   count: async () => (await cluster.update("count", (count = 0) => count + 1)).value,
+  fill: () => fill(cluster),
+  stores: async () => (await cluster.status()).seats.map(({ store }) => store),
   memory: () => process.memoryUsage().rss,
 };
 

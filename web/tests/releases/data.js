@@ -43,8 +43,10 @@ const VALUES = [
   [["compound", 1], true],
 ];
 
-/** In milliseconds. The remaining time is not stored, so a fixture does not expire. */
+/** In milliseconds. Time counts only while the cluster runs, so a fixture does not expire. */
 const TTL = 3_600_000;
+
+const detached = (held) => ({ token: held.fencingToken, session: held.detach() });
 
 /** Fills a cluster, and resolves to what `check` expects of it. "paxoskv/lite" has no buckets or TTLs. */
 export async function fill(cluster, { isLite = false } = {}) {
@@ -66,13 +68,14 @@ export async function fill(cluster, { isLite = false } = {}) {
   }
   const ttl = cluster.swap && (await fillMutable(cluster, keys, isLite));
   const sliding = isLite ? undefined : await fillSliding(cluster, keys);
+  const counted = isLite ? undefined : await fillCounted(cluster);
   let lock;
   for (let n = 0; n < 5; n++) lock = await cluster.lock("job", (held) => held.fencingToken);
   const election = cluster.election("chair");
   const { fencingToken: office } = await election.campaign("anna");
   await election.resign();
   for (const entry of keys) entry.found = await cluster.get(entry.key, { bucket: entry.bucket });
-  return toJson({ keys, lock, office, ttl, sliding });
+  return toJson({ keys, lock, office, ttl, sliding, counted });
 }
 
 /** Adds mutable keys to `keys`. Resolves to a TTL lock that is still held, where the entry has such locks. */
@@ -84,7 +87,7 @@ async function fillMutable(cluster, keys, isLite) {
   }
   await cluster.set("mutable again", "second");
   if (isLite) return undefined;
-  return cluster.lock("held", { ttl: TTL }, (held) => ({ token: held.fencingToken, session: held.detach() }));
+  return cluster.lock("held", { ttl: TTL }, detached);
 }
 
 /** Resolves to the differences from what `fillMutable` left. */
@@ -123,9 +126,34 @@ async function checkSliding(cluster, { ttl, session }) {
   return differences;
 }
 
+const POOL = { limit: 2, ttl: TTL };
+
+/** Resolves to the holders of a counting lock that is full, and the last token of a lock that was shared. */
+async function fillCounted(cluster) {
+  const holders = [await cluster.lock("pool", POOL, detached), await cluster.lock("pool", POOL, detached)];
+  return { holders, shared: await cluster.lock("once shared", { mode: "shared" }, (held) => held.fencingToken) };
+}
+
+/** Resolves to the differences from what `fillCounted` left. */
+async function checkCounted(cluster, { holders, shared }) {
+  const differences = [];
+  for (const { session } of holders) {
+    if (await cluster.lock("pool", { limit: POOL.limit, ifAvailable: true }, Boolean)) {
+      differences.push("the counting lock has too many holders");
+    }
+    await cluster.renewSession(session);
+    await cluster.endSession(session);
+    const { token } = await cluster.lock("pool", POOL, detached);
+    if (!holders.every((holder) => token > holder.token)) differences.push(`the counting lock's token is ${token}`);
+  }
+  const token = await cluster.lock("once shared", (held) => held.fencingToken);
+  if (!(token > shared)) differences.push(`the token of the shared lock is ${token}, and was ${shared}`);
+  return differences;
+}
+
 /** Resolves to the differences between a cluster and what `fill` returned. */
 export async function check(cluster, expected) {
-  const { keys, lock, office, ttl, sliding } = fromJson(expected);
+  const { keys, lock, office, ttl, sliding, counted } = fromJson(expected);
   const differences = [];
   const show = (value) => JSON.stringify(toJson(value), (_, part) => sorted(part));
   for (const { key, bucket, found } of keys) {
@@ -135,6 +163,7 @@ export async function check(cluster, expected) {
   const mutable = keys.find(({ key }) => key === "mutable");
   if (mutable) differences.push(...(await checkMutable(cluster, mutable, ttl)));
   if (sliding) differences.push(...(await checkSliding(cluster, sliding)));
+  if (counted) differences.push(...(await checkCounted(cluster, counted)));
   if ((await cluster.put("text", "another")).won) differences.push("a key was written twice");
   const election = cluster.election("chair");
   const tokens = [
