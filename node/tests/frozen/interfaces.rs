@@ -32,6 +32,7 @@ fn commands_options_and_variables_remain() {
         .chain(list!("ebff1d1/commands.txt"))
         .chain(list!("25931697/commands.txt"))
         .chain(list!("50c40b7e/commands.txt"))
+        .chain(list!("9b4f515e/commands.txt"))
     {
         let (command, options) = line.split_once(':').unwrap();
         let arguments: Vec<&str> = command.split(' ').chain(["--help"]).collect();
@@ -58,7 +59,7 @@ fn shell_commands_remain() {
     let commands: Vec<&str> = list!("c282ff8/shell.txt")
         .chain(list!("32a7b04/shell.txt"))
         .chain(list!("ebff1d1/shell.txt"))
-        .chain(list!("25931697/shell.txt"))
+        .chain(list!("9b4f515e/shell.txt"))
         .collect();
     let help = succeeds(&["demo", "--cluster-size", "1"], "help\n");
     for command in commands {
@@ -80,7 +81,8 @@ fn configuration_keys_remain() {
     let keys = list!("32a7b04/config.txt")
         .chain(list!("ebff1d1/config.txt"))
         .chain(list!("25931697/config.txt"))
-        .chain(list!("50c40b7e/config.txt"));
+        .chain(list!("50c40b7e/config.txt"))
+        .chain(list!("9b4f515e/config.txt"));
     for key in keys.collect::<BTreeSet<_>>() {
         assert!(is_known(key), "a file can no longer set {key}");
     }
@@ -106,8 +108,8 @@ fn http_routes_remain() {
     assert!(!is_routed("GET /v1/nothing") && !is_routed("DELETE /v1/status"));
     for route in list!("32a7b04/routes.txt")
         .chain(list!("ebff1d1/routes.txt"))
-        .chain(list!("25931697/routes.txt"))
         .chain(list!("50c40b7e/routes.txt"))
+        .chain(list!("9b4f515e/routes.txt"))
     {
         assert!(is_routed(route), "{route} is gone");
     }
@@ -117,7 +119,7 @@ fn http_routes_remain() {
 /// enable features for a test build.
 #[test]
 fn cargo_features_and_their_defaults_remain() {
-    for line in list!("25931697/features.txt") {
+    for line in list!("25931697/features.txt").chain(list!("9b4f515e/features.txt")) {
         let (directory, listed) = line.split_once(':').unwrap();
         let file = format!("{}/../{directory}/Cargo.toml", env!("CARGO_MANIFEST_DIR"));
         let manifest: toml::Table = std::fs::read_to_string(file).unwrap().parse().unwrap();

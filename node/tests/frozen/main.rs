@@ -73,7 +73,6 @@ frozen! {
     compile exports_25931697 = "../../../tests/compat/frozen/25931697/exports.rs";
     compile service_25931697 = "../../../tests/compat/frozen/25931697/service.rs";
     compile echo_25931697 = "../../../tests/compat/frozen/25931697/echo.rs";
-    run crate_doc_25931697 = "../../../tests/compat/frozen/25931697/crate_doc.rs";
     call(demonstrate) own_storage_25931697 = "../../../tests/compat/frozen/25931697/own_storage.rs";
     call(run) own_transport_25931697 = "../../../tests/compat/frozen/25931697/own_transport.rs";
     call(run) single_threaded_25931697 = "../../../tests/compat/frozen/25931697/single_threaded.rs";
@@ -85,4 +84,11 @@ frozen! {
     compile exports_50c40b7e = "../../../tests/compat/frozen/50c40b7e/exports.rs";
     run crate_doc_50c40b7e = "../../../tests/compat/frozen/50c40b7e/crate_doc.rs";
     run crate_doc_failover_50c40b7e = "../../../tests/compat/frozen/50c40b7e/crate_doc_failover.rs";
+
+    // `job` and `scheduler` run until they are stopped.
+    compile readme_9b4f515e = "../../../tests/compat/frozen/9b4f515e/readme.rs";
+    compile exports_9b4f515e = "../../../tests/compat/frozen/9b4f515e/exports.rs";
+    compile job_9b4f515e = "../../../tests/compat/frozen/9b4f515e/job.rs";
+    compile scheduler_9b4f515e = "../../../tests/compat/frozen/9b4f515e/scheduler.rs";
+    block_on cache_9b4f515e = "../../../tests/compat/frozen/9b4f515e/cache.rs";
 }

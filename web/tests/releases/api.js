@@ -13,15 +13,21 @@ const SAMPLES = {
   ...{ suspendAfter: 100, peerTimeout: 100, heartbeat: 100, maxKey: 100, maxValue: 100 },
   ...{ mutable: true, ifVersion: "0.0", ttl: 5000, onQuorum() {}, links() {}, storage() {} },
   ...{ quota: 1 << 30, onReset() {}, consistent: true, endWithSession: true, throwOnLeave: true },
+  ...{ limit: 2, changeTtl: true, retry: true, rejoin: true, onCleared() {}, value: 1, concurrent: true, onLead() {} },
 };
+
+/** The options that are valid only with others. */
+const COMPANIONS = { changeTtl: { ttl: SAMPLES.ttl }, onCleared: { rejoin: true } };
 
 /** The arguments before the options, where they are not just one name. */
 const ARGUMENTS = {
   ...{ "Cluster.put": ["k", 1], "Cluster.register": ["k", 1], "Cluster.barrier": ["k", 1], "Cluster.resize": [3] },
   ...{ "Cluster.send": ["s", 1], "Cluster.call": ["s", 1], "Cluster.replace": [3] },
   ...{ "Cluster.set": ["k", 1], "Cluster.swap": ["k", "0.0", 1], "Cluster.update": ["k", () => 1] },
+  ...{ "Election.serve": [() => 1], "Presence.list": [], "Presence.watch": [] },
 };
-const WITHOUT_ARGUMENTS = /\.(locks|query|openSession|messages|status|statuses|states|leader|observe)$/;
+const WITHOUT_ARGUMENTS =
+  /\.(locks|query|openSession|messages|status|statuses|states|leader|observe|upgrade|finishUpgrade)$/;
 
 /** An object of each type that has methods or that a call returns. */
 async function objectsOf(cluster, { types }) {
@@ -35,7 +41,10 @@ async function objectsOf(cluster, { types }) {
   objects.Found = await cluster.get("key");
   objects.State = (await cluster.watch("key").next()).value;
   await cluster.lock("door", (lock) => void (objects.HeldLock = lock));
+  if (types.Presence) objects.Presence = cluster.presence;
+  if (types.TabCluster) objects.TabCluster = cluster;
   if (!types.Cluster.includes("status")) return objects;
+  if (types.Upgrade) objects.Upgrade = await cluster.upgrade();
   objects.Session = await cluster.session;
   objects.Status = await cluster.status();
   objects.Listed = (await cluster.keys().next()).value;
@@ -64,12 +73,12 @@ export async function check({ join }, name, listed) {
   for (const [call, options] of Object.entries(listed.options)) {
     const [type, method] = call.split(".");
     const target = call === "join" ? join : objects[type][method].bind(objects[type]);
-    const before = ARGUMENTS[call] ?? (WITHOUT_ARGUMENTS.test(call) ? [] : ["k"]);
+    const before = ARGUMENTS[call.replace("TabCluster", "Cluster")] ?? (WITHOUT_ARGUMENTS.test(call) ? [] : ["k"]);
     // `http` and `strict` go with a pass only: see `tests/e2e/npm/http/cross_origin.rs`.
     for (const option of options.filter((option) => !["http", "strict"].includes(option))) {
       if (!(option in SAMPLES)) throw new Error(`there is no sample of the option ${option}`);
       try {
-        await target(...before, { [option]: SAMPLES[option], signal: SAMPLES.signal }, () => {});
+        await target(...before, { ...COMPANIONS[option], [option]: SAMPLES[option], signal: SAMPLES.signal }, () => {});
       } catch (error) {
         if (error !== CANCELLED) missing.push(`${call}({ ${option} }): ${error.message}`);
       }

@@ -1,21 +1,20 @@
 // The Durable Object storage and the examples of releases, with today's package.
 
 import assert from "node:assert/strict";
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { afterEach, test } from "node:test";
 
 import { programOf } from "../releases/api.js";
+import { apiOf, copyExample } from "../releases/frozen.mjs";
 import { Probe } from "./probe.mjs";
 import { Nodes, Runtime, SECRET, TOKEN, bundle, eventually, killAll, newDirectory, path, run } from "./runtime.mjs";
 
 afterEach(killAll);
 
-const frozen = (release) => path(`../../../tests/compat/frozen/${release}/javascript`);
-
 /** Starts the seats of a frozen example, and puts a key. */
 async function serves(release, example, seats, { query = "", env = {} }) {
   const project = newDirectory();
-  cpSync(`${frozen(release)}/workers`, project, { recursive: true });
+  copyExample(release, "workers", project);
   mkdirSync(`${project}/node_modules`);
   symlinkSync(path("../../pkg"), `${project}/node_modules/paxoskv`);
   const runtime = new Runtime(bundle(`${project}/${example}/worker.js`), { env: { API_TOKEN: TOKEN, ...env } });
@@ -25,7 +24,7 @@ async function serves(release, example, seats, { query = "", env = {} }) {
   assert.equal((await runtime.request("PUT", "/keys/k", "v")).won, true);
 }
 
-for (const release of ["ebff1d1", "25931697", "50c40b7e"]) {
+for (const release of ["ebff1d1", "25931697", "50c40b7e", "9b4f515e"]) {
   test(`three objects of ${release} resume their seats, and have all data`, async () => {
     const probe = new Probe({ objects: true, sessionGrace: 60_000 });
     await run("tar", ["-xzf", path(`../../../tests/compat/fixtures/${release}/objects.tar.gz`), "-C", probe.directory]);
@@ -35,7 +34,7 @@ for (const release of ["ebff1d1", "25931697", "50c40b7e"]) {
   });
 
   test(`the entry has the names of ${release}`, async () => {
-    const [cwd, { workerd }] = [newDirectory(), JSON.parse(readFileSync(`${frozen(release)}/api.json`))];
+    const [cwd, { workerd }] = [newDirectory(), apiOf(release)];
     symlinkSync(path("../../node_modules"), `${cwd}/node_modules`);
     writeFileSync(`${cwd}/api.ts`, programOf([[path("../../pkg/workerd.js"), workerd]]));
     writeFileSync(`${cwd}/tsconfig.json`, JSON.stringify({ extends: path("tsconfig.json"), include: ["api.ts"] }));

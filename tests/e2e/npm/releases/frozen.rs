@@ -12,11 +12,8 @@ use crate::support::bounded::bounded;
 
 in_both_browsers!(released_members_and_options_exist: long_in_firefox, the_entry_for_tabs_takes_ws);
 
-/// The releases that have examples for members and bundlers. Those of 50c40b7e are the same as in 25931697.
-const RELEASES: [&str; 3] = ["32a7b04", "ebff1d1", "25931697"];
-
-/// Those that also have examples for hooks and rooms.
-const WITH_ROOMS: [&str; 2] = ["ebff1d1", "25931697"];
+/// The releases that have examples, oldest first. Each omits the files that it shares with the one before.
+const RELEASES: [&str; 5] = ["32a7b04", "ebff1d1", "25931697", "50c40b7e", "9b4f515e"];
 
 /// A page that only exposes the entry `paxoskv`.
 const PAGE: &str = r#"import { join } from "paxoskv";
@@ -64,7 +61,12 @@ fn succeed(command: &mut Command) -> String {
 fn project(release: &str, example: &str) -> TempDir {
     let project = TempDir::new().unwrap();
     let copy = |from: PathBuf, to: &Path| succeed(Command::new("cp").arg("-R").arg(from.join(".")).arg(to));
-    copy(frozen(release).join(example), project.path());
+    let last = RELEASES.iter().position(|other| *other == release).unwrap();
+    for layer in RELEASES[..=last].iter().map(|release| frozen(release).join(example)) {
+        if layer.exists() {
+            copy(layer, project.path());
+        }
+    }
     std::fs::create_dir(project.path().join("node_modules")).unwrap();
     copy(root().join("web/pkg"), &project.path().join("node_modules/paxoskv"));
     std::fs::write(project.path().join("package.json"), r#"{ "type": "module" }"#).unwrap();
@@ -89,6 +91,8 @@ fn released_members_and_options_exist(kind: Kind) {
         ("25931697", "paxoskv/lite", "lite.js"),
         ("50c40b7e", "paxoskv", "paxoskv.js"),
         ("50c40b7e", "paxoskv/lite", "lite.js"),
+        ("9b4f515e", "paxoskv", "paxoskv.js"),
+        ("9b4f515e", "paxoskv/lite", "lite.js"),
     ] {
         let checked = tab.run_with(
             "return api.check(await import(`/pkg/${given.file}`), given.release, given.listed)",
@@ -97,7 +101,7 @@ fn released_members_and_options_exist(kind: Kind) {
         assert_eq!(checked["missing"], json!([]), "{entry} of {release}");
         assert!(checked["tried"].as_u64() > Some(20), "{entry} of {release}: {checked}");
     }
-    for release in RELEASES.into_iter().chain(["50c40b7e"]) {
+    for release in RELEASES {
         let missing = tab.run_with(
             "const { connect } = await import('/pkg/http.js');
              return api.missingMembers({ Client: connect(location.origin) }, given)",
@@ -109,11 +113,7 @@ fn released_members_and_options_exist(kind: Kind) {
 
 #[test]
 fn the_hooks_examples_run() {
-    WITH_ROOMS.into_iter().for_each(hooks_examples_run);
-}
-
-fn hooks_examples_run(release: &str) {
-    let project = project(release, "members");
+    let project = project("ebff1d1", "members");
     let printed = succeed(Command::new("node").arg("hooks/cluster.mjs").current_dir(project.path()));
     assert!(printed.contains("two of three seats still agree"), "{printed}");
     let mut deno = Command::new(root().join("web/examples/node_modules/.bin/deno"));
@@ -123,11 +123,7 @@ fn hooks_examples_run(release: &str) {
 
 #[test]
 fn the_members_examples_run() {
-    RELEASES.into_iter().for_each(members_example_runs);
-}
-
-fn members_example_runs(release: &str) {
-    let (project, mut cluster) = (project(release, "members"), Cluster::new(&[]));
+    let (project, mut cluster) = (project("32a7b04", "members"), Cluster::new(&[]));
     cluster.start(1);
     let node = |script: &str, arguments: &[&str]| {
         let mut node = Command::new("node");
@@ -170,17 +166,15 @@ fn bundle(bundler: &str, project: &Path) -> TempDir {
 
 #[test]
 fn the_page_examples_run() {
-    for release in RELEASES {
-        let site = Site::of(bundle("esbuild", project(release, "bundlers").path()));
-        let browser = Browser::start(Kind::Chromium);
-        browser.open(&site.url()).shows("output", "this tab leads");
-        browser.open(&site.url()).shows("output", "anna leads");
-    }
+    let site = Site::of(bundle("esbuild", project("32a7b04", "bundlers").path()));
+    let browser = Browser::start(Kind::Chromium);
+    browser.open(&site.url()).shows("output", "this tab leads");
+    browser.open(&site.url()).shows("output", "anna leads");
 }
 
 #[test]
 fn the_room_examples_run() {
-    WITH_ROOMS.into_iter().for_each(room_example_runs);
+    ["ebff1d1", "25931697"].into_iter().for_each(room_example_runs);
 }
 
 fn room_example_runs(release: &str) {
@@ -197,7 +191,14 @@ fn room_example_runs(release: &str) {
 
 #[test]
 fn the_poker_example_runs() {
-    let (project, (_relay, relay)) = (project("50c40b7e", "poker"), crate::tabs::rooms::relay(&[]));
+    poker_example_runs("50c40b7e", None, "Guest: _");
+    poker_example_runs("9b4f515e", Some(".welcome"), "_ Guest");
+}
+
+/// `welcome` selects the form that asks for the player's name, if the release has one. `vote` is the text of a
+/// vote, with `_` for the card.
+fn poker_example_runs(release: &str, welcome: Option<&str>, vote: &str) {
+    let (project, (_relay, relay)) = (project(release, "poker"), crate::tabs::rooms::relay(&[]));
     let (source, modules) = (project.path().join("poker.tsx"), root().join("web/examples/node_modules"));
     let text = std::fs::read_to_string(&source).unwrap();
     std::fs::write(source, text.replace("ws://127.0.0.1:7400", &relay)).unwrap();
@@ -212,16 +213,21 @@ fn the_poker_example_runs() {
         tab.run_with("document.querySelector(given).click()", json!(button));
     };
     tab.go(&site.url());
+    if let Some(form) = welcome {
+        tab.shows(&format!("{form} button"), "Join the game");
+        tab.fill(&format!("{form} input"), "Guest");
+        press(&format!("{form} button"), "Join the game");
+    }
     press("main > button", "Become the host");
     tab.shows("main > ul li", "Guest (host)");
     tab.fill("form input", "Login");
     press("form button", "Add story");
     press("fieldset button:nth-of-type(4)", "5");
-    tab.shows("fieldset li", "Guest: ✓");
+    tab.shows("fieldset li", &vote.replace('_', "✓"));
     // Only the host can reveal, so the member ID must survive the reload.
     tab.reload();
-    press("fieldset button:nth-of-type(7)", "Reveal");
-    tab.shows("fieldset li", "Guest: 5");
+    press("fieldset > button:last-of-type", "Reveal");
+    tab.shows("fieldset li", &vote.replace('_', "5"));
 }
 
 /// The page downloads the build with WebSocket only once it joins native nodes.
