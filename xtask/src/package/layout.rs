@@ -20,7 +20,7 @@ const ENTRY: &[&str] = &["paxoskv.js", "paxoskv.d.ts"];
 /// Replaces the bindings of an entry that was not built. Without the exports, a `SyntaxError` would come first.
 const NOT_BUILT: &str = r#"export let initSync, instantiate;
 export default undefined;
-throw new Error("`cargo xtask web node` builds only paxoskv/node: run `cargo xtask web`, and install the package again");
+throw new Error("`cargo xtask web node` builds only paxoskv/node: run `cargo xtask web`, and install again");
 "#;
 
 /// Writes the package with all entries.

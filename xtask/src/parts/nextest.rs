@@ -1,7 +1,7 @@
 //! Builds the workspace's native tests together, and runs them with nextest.
 //!
-//! Cargo compiles a dependency again for each set of features, and the set depends on which packages a command names. So
-//! one command builds all tests. nextest then runs them from its list of binaries, which needs no lock that a
+//! Cargo compiles a dependency again for each set of features, and the set depends on which packages a command names.
+//! So one command builds all tests. nextest then runs them from its list of binaries, which needs no lock that a
 //! background build may hold.
 
 use std::env::consts::EXE_EXTENSION;

@@ -14,7 +14,7 @@ use crate::tools::setup::{self, WASM};
 const MACOS: &str = "aarch64-apple-darwin";
 
 /// Checks what is handed out: that the crates compile as others will have them, from their packages, with any two features, for
-/// Windows and for macOS; that tests succeed under Wine; and that the files of a release build within their size limits.
+/// Windows and for macOS; that tests succeed under Wine; and that the files of a release build within their budgets.
 ///
 /// # Errors
 ///
