@@ -76,7 +76,7 @@ fn errors_name_the_faulty_field_in_either_encoding() {
         (stored(r#"{"address":"10.0.0.1"}"#), "at address: invalid socket address syntax"),
     ] {
         let error = value.decode::<Pool>().unwrap_err().to_string();
-        assert_eq!(error, format!("cannot decode the value as embedding::decoding::Pool: {reason}"));
+        assert_eq!(error, format!("cannot decode the value as public::embedding::decoding::Pool: {reason}"));
     }
 }
 
