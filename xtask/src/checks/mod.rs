@@ -117,9 +117,9 @@ pub(crate) fn clippy_wasm() -> Result<(), String> {
     let transports = ["-p", "paxoskv-transport-webrtc", "-p", "paxoskv-transport-ws"];
     let lint = |what: &[&[&str]]| clippy(&[&["--target", WASM], &what.concat()[..]].concat());
     all_errors([
-        lint(&[&bindings, &transports, &["--tests", "--test=nodes"]]),
-        // With a test, the dependencies keep their features, and are not checked again.
-        lint(&[&bindings, &transports, &["--test=api", "--features=paxoskv-web/webrtc,paxoskv-web/node"]]),
+        lint(&[&bindings, &transports, &["--tests"]]),
+        // `--tests` leaves this test out. With it, the dependencies also keep their features.
+        lint(&[&bindings, &transports, &["--test=nodes", "--features=paxoskv-web/webrtc,paxoskv-web/node"]]),
         lint(&[&rust_tabs::PACKAGES, &["-p", "paxoskv-web", "--lib", "--test=frozen"]]),
     ])
 }

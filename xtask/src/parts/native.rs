@@ -39,11 +39,11 @@ pub(super) fn cargo_test() -> Result<(), String> {
 /// The examples, and the tests that no other part runs.
 pub(super) fn others() -> Result<(), String> {
     let filter = format!("({}) - ({})", Subset::Others.filter(), nextest::of_plain_cargo_test()?);
-    let mut examples = nextest::examples()?;
-    examples.retain(|name| !SERVERS.contains(&name.as_str()));
+    let mut examples = nextest::targets("example")?;
+    examples.retain(|(_, name)| !SERVERS.contains(&name.as_str()));
     all_errors([
         run_tests(&mut nextest::each_alone(&filter, Tier::Default)?),
-        run_all(examples.iter().map(|name| command(nextest::example(name))).collect(), 1),
+        run_all(examples.iter().map(|(_, name)| command(nextest::example(name))).collect(), 1),
     ])
 }
 

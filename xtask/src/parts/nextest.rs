@@ -35,8 +35,9 @@ const EXCLUDED: [&str; 2] = ["--exclude=paxoskv-bench", "--exclude=paxoskv-bindg
 
 /// Builds the tests, the examples and `paxoskv`.
 pub(super) fn build() -> Result<(), String> {
-    // The pattern adds the tests that plain `cargo test` leaves out.
-    let workspace = [&["--workspace", "--tests", "--test=*"], &EXCLUDED[..], &rust_tabs::EXCLUDED].concat();
+    // Unlike `--tests`, the pattern includes the tests that plain `cargo test` leaves out.
+    let targets = ["--workspace", "--lib", "--bin=paxoskv", "--test=*"];
+    let workspace = [&targets[..], &EXCLUDED, &rust_tabs::EXCLUDED].concat();
     for (file, targets) in [(ALL, &workspace[..]), (PLAIN, &[])] {
         let mut list = nextest("list")?;
         list.args(["--locked", "--list-type=binaries-only", "--message-format=json"]).args(targets);
@@ -47,7 +48,19 @@ pub(super) fn build() -> Result<(), String> {
     let metadata = output(cargo_command().args(["metadata", "--locked", "--format-version=1"]));
     write(&target().join(WORKSPACE), metadata.ok_or("`cargo metadata` failed")?)?;
 
+    check_builds()
+}
+
+/// Checks that every integration test was built, and none twice.
+fn check_builds() -> Result<(), String> {
     let all = binaries(ALL)?;
+    for (package, name) in targets("test")? {
+        let is_excluded =
+            [EXCLUDED, rust_tabs::EXCLUDED].as_flattened().contains(&&*format!("--exclude={package}"));
+        if !is_excluded && !all.contains_key(&format!("{package}::{name}")) {
+            return Err(format!("the test {name} of {package} was not built, so no part would run it"));
+        }
+    }
     match binaries(PLAIN)?.iter().find(|(id, binary)| all.get(*id) != Some(binary)) {
         None => Ok(()),
         Some((id, _)) => Err(format!(
@@ -147,11 +160,13 @@ pub(super) fn example(name: &str) -> PathBuf {
     target().join("debug/examples").join(name).with_extension(EXE_EXTENSION)
 }
 
-/// The names of the workspace's examples.
-pub(super) fn examples() -> Result<Vec<String>, String> {
-    let metadata = load(WORKSPACE)?;
-    let members = metadata["packages"].as_array().into_iter().flatten().filter(|it| it["source"].is_null());
-    let targets = members.filter_map(|package| package["targets"].as_array()).flatten();
-    let examples = targets.filter(|target| target["kind"][0] == "example");
-    Ok(examples.filter_map(|example| Some(example["name"].as_str()?.to_owned())).collect())
+/// The workspace's targets of one kind, such as `example`: the name of each one's package, and its own.
+pub(super) fn targets(kind: &str) -> Result<Vec<(String, String)>, String> {
+    let (metadata, mut found) = (load(WORKSPACE)?, Vec::new());
+    let name = |of: &Json| of["name"].as_str().unwrap_or_default().to_owned();
+    for package in metadata["packages"].as_array().into_iter().flatten().filter(|it| it["source"].is_null()) {
+        let targets = package["targets"].as_array().into_iter().flatten();
+        found.extend(targets.filter(|it| it["kind"][0] == kind).map(|it| (name(package), name(it))));
+    }
+    Ok(found)
 }
