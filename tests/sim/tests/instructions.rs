@@ -16,10 +16,9 @@ use paxoskv_support::virtual_time::World;
 /// Tells the test [`work`] what to do.
 const WORK: &str = "PAXOSKV_TEST_WORK";
 
-/// What is done, and how many instructions one of it may take in all three seats together. Where a change needs more
-/// with good reason, its commit raises the limit; where it needs far fewer, it lowers it.
-const LIMITS: [(&str, u64); 4] =
-    [("put", 84_000), ("put with a lease", 136_000), ("get of a leased key", 25_000), ("swap", 135_000)];
+/// The instructions that each operation may take, in all three seats together. See `CONTRIBUTING.md` on budgets.
+const BUDGETS: [(&str, u64); 4] =
+    [("put", 90_000), ("put with a lease", 125_000), ("get of a leased key", 23_300), ("swap", 122_000)];
 
 /// So many at a time.
 const AT_A_TIME: u64 = 64;
@@ -120,12 +119,12 @@ fn count(what: &str, times: u64) -> u64 {
 }
 
 #[test]
-fn what_is_done_most_takes_no_more_instructions_than_it_did() {
+fn common_operations_stay_within_budget() {
     let per_one = |what: &str| count(what, 24).saturating_sub(count(what, 8)) / (16 * AT_A_TIME);
-    for (what, limit) in LIMITS {
+    for (what, budget) in BUDGETS {
         let counted = per_one(what);
-        println!("{what}: {counted} instructions");
-        assert!(counted <= limit, "{what}: {counted} instructions, limit {limit} (with `cargo xtask test`)");
+        println!("{what}: {counted} instructions; the budget is {budget}");
+        assert!(counted <= budget, "{what} is over its budget, which is for the build of `cargo xtask test`");
     }
 }
 

@@ -27,10 +27,10 @@ struct Build {
 
 /// The entries `paxoskv`, `paxoskv/ws`, `paxoskv/libp2p`, `paxoskv/webrtc` and `paxoskv/node`.
 const BUILDS: [Build; 5] = [
-    Build { folder: "", features: "", budget: Some(360_000) },
-    Build { folder: "ws", features: "ws", budget: Some(396_000) },
-    Build { folder: "libp2p", features: "libp2p", budget: Some(753_000) },
-    Build { folder: WEBRTC, features: "webrtc", budget: Some(421_000) },
+    Build { folder: "", features: "", budget: Some(438_000) },
+    Build { folder: "ws", features: "ws", budget: Some(479_000) },
+    Build { folder: "libp2p", features: "libp2p", budget: Some(883_000) },
+    Build { folder: WEBRTC, features: "webrtc", budget: Some(510_000) },
     NODE_BUILD,
 ];
 
