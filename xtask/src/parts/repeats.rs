@@ -47,7 +47,11 @@ fn inputs(script: &Path, text: &str) -> Vec<PathBuf> {
         (!path.is_empty() && !path.starts_with('/'))
             .then(|| script.parent().map(|parent| parent.join(path)))?
     };
-    text.split(['"', '\'', '`']).filter_map(path).collect()
+    // Tests also use strings such as ".." as keys.
+    let may_be_path =
+        |(before, string): &(&str, &str)| before.ends_with("URL(") || string.contains(char::is_alphanumeric);
+    let pieces = text.split(['"', '\'', '`']);
+    pieces.clone().zip(pieces.skip(1)).filter(may_be_path).filter_map(|(_, string)| path(string)).collect()
 }
 
 #[cfg(test)]
@@ -56,7 +60,7 @@ mod tests {
     use crate::files::write;
 
     const FILES: [(&str, &str); 5] = [
-        ("tests/a.test.mjs", "import './help.mjs'; read(`../data/${name}.txt`);"),
+        ("tests/a.test.mjs", "import './help.mjs'; read(`../data/${name}.txt`); put('..');"),
         ("tests/help.mjs", "new Worker(new URL(\"worker.js\", import.meta.url));"),
         ("tests/worker.js", ""),
         ("data/one.txt", ""),
