@@ -9,8 +9,7 @@ use flate2::write::GzEncoder;
 
 use super::{BUILDS, folder};
 use crate::files::failed;
-use crate::run::{all_errors, command, output};
-use crate::tools::NODE;
+use crate::run::all_errors;
 
 /// Prints the sizes of the package's builds, and fails if one is over its budget.
 pub(crate) fn check() -> Result<(), String> {
@@ -19,8 +18,7 @@ pub(crate) fn check() -> Result<(), String> {
         let path = folder().join(&file);
         let bytes = fs::read(&path).map_err(failed(&path))?;
         let gzipped = gzipped(&bytes).map_err(failed(&path))?;
-        let brotli = brotli(&path).map(|size| format!(" ({size} with Brotli)")).unwrap_or_default();
-        let size = format!("web/{}: {} bytes, {gzipped} gzipped{brotli}", file.display(), bytes.len());
+        let size = format!("web/{}: {} bytes, {gzipped} gzipped", file.display(), bytes.len());
         match build.budget {
             Some(budget) if gzipped > budget => return Err(format!("{size}; over the budget of {budget}")),
             Some(budget) => println!("{size}; the budget is {budget}"),
@@ -34,10 +32,4 @@ fn gzipped(bytes: &[u8]) -> std::io::Result<usize> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
     encoder.write_all(bytes)?;
     Ok(encoder.finish()?.len())
-}
-
-/// A file's size in bytes at Brotli's highest level. It needs Node.
-fn brotli(file: &Path) -> Option<usize> {
-    let script = "zlib.brotliCompressSync(fs.readFileSync(process.argv[1])).length";
-    output(command(NODE.find()?).args(["--print", script]).arg(file))?.trim().parse().ok()
 }
