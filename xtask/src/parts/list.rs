@@ -35,13 +35,21 @@ const MANUAL: &[&str] = &["README.md", "docs"];
 
 /// The deterministic parts come first. Then come those that mostly wait, which leaves time for the builds.
 pub(super) fn all() -> Vec<Part> {
-    let groups =
-        [deterministic(), builds(), lints(), wasm32(), processes(), javascript(), long(), long_builds()];
+    let groups = [
+        deterministic(),
+        builds(),
+        lints(),
+        simulation(),
+        wasm32(),
+        processes(),
+        javascript(),
+        long(),
+        long_builds(),
+    ];
     groups.into_iter().flatten().collect()
 }
 
 fn deterministic() -> Vec<Part> {
-    let native = |name, run| Part::new(name, run).after(&["build/native"]);
     vec![
         Part::new("check/structure", structure::check_all),
         Part::new("check/formatting", checks::formatting),
@@ -61,9 +69,7 @@ fn deterministic() -> Vec<Part> {
         Part::new("check/javascript", checks::javascript::check).needs(&[Tools(&[NODE, NPM])]),
         Part::new("check/dependencies", checks::dependencies).needs(&[Tools(&[CARGO_DENY])]),
         Part::new("check/workflows", checks::workflows).needs(&[Commit("HEAD"), Tools(&[ACTIONLINT])]),
-        native("native/others", native::others),
-        native("native/sim", || Subset::Sim.run(Tier::Default)).reads(SIM),
-        native("native/instructions", native::instructions).needs(&[Tools(&[VALGRIND])]).reads(SIM),
+        Part::new("native/others", native::others).after(&["build/native"]),
     ]
 }
 
@@ -98,6 +104,15 @@ fn lints() -> Vec<Part> {
         rust("check/clippy", checks::clippy_native),
         rust("check/clippy-wasm", checks::clippy_wasm).needs(&[Wasm]),
         rust("check/documentation", checks::documentation).needs(&[Wasm]),
+    ]
+}
+
+/// These use virtual time, so they can run in the CPU time that other tests leave idle.
+fn simulation() -> Vec<Part> {
+    let part = |name, run| Part::new(name, run).after(&["build/native"]).reads(SIM).queue(Queue::Builds);
+    vec![
+        part("native/instructions", native::instructions).needs(&[Tools(&[VALGRIND])]),
+        part("native/sim", || Subset::Sim.run(Tier::Default)),
     ]
 }
 

@@ -12,7 +12,7 @@ pub(super) enum Queue {
     Waiting,
     /// Builds of the npm package and its kin, in the CPU time that tests leave idle.
     Packages,
-    /// Other builds and the lints, in the CPU time that is still idle.
+    /// Other builds, the lints and the simulation, in the CPU time that is still idle.
     Builds,
 }
 
