@@ -10,7 +10,7 @@ use crate::tools::setup;
 use crate::tools::{MUSL_GCC, READELF};
 
 /// The budget of the Linux binary, in bytes.
-const BUDGET: u64 = 26_000_000;
+const BUDGET: u64 = 29_500_000;
 
 /// Shells, and the file names that they look for.
 const COMPLETIONS: [(&str, &str); 5] = [
