@@ -3,8 +3,10 @@
 //! An entry is a sequence of changes. Each change is a tag byte (1 for a put, 0 for a removal), the key and, for a put,
 //! the value. Keys and values are prefixed with their length as a little-endian `u32`.
 
+use std::collections::BTreeMap;
+
 use paxoskv_core::storage::Record;
-use paxoskv_sorted::{Gather, Map};
+use paxoskv_sorted::Gather;
 
 /// Soft limit on an entry's size in bytes. A larger batch is split into several entries.
 const ENTRY: usize = 4 << 20;
@@ -36,7 +38,7 @@ pub(crate) fn write(puts: &[Record], removes: &[Vec<u8>]) -> Vec<Vec<u8>> {
 
 /// The records that result from replaying entries.
 #[derive(Default)]
-pub(crate) struct Records(Map<Vec<u8>, Vec<u8>>);
+pub(crate) struct Records(BTreeMap<Vec<u8>, Vec<u8>>);
 
 impl Records {
     /// Applies the next entry. Returns `None` if it is malformed.
