@@ -135,7 +135,7 @@ impl Suite {
         Ok(tests)
     }
 
-    /// The tests that the release had in a module. It has no scripts for later ones.
+    /// The tests that the release had in a module, without those of the long tier. It has no scripts for later ones.
     fn tests_of(&self, binary: &str, module: &str) -> Result<Vec<String>, String> {
         let file = format!("tests/e2e/{binary}/{}.rs", module.replace("::", "/"));
         let (released, current) = (tests_in(&self.tree.join(&file))?, tests_in(&root().join(&file))?);
@@ -145,12 +145,22 @@ impl Suite {
                 self.commit
             ));
         }
-        Ok(released.iter().map(|name| format!("{module}::{name}")).collect())
+        let default = tests_marked(&root().join(&file), |attributes| !attributes.contains("#[ignore"))?;
+        let tests = default.iter().filter(|name| released.contains(name));
+        Ok(tests.map(|name| format!("{module}::{name}")).collect())
     }
 }
 
 /// The names of the tests in a Rust file.
 fn tests_in(file: &Path) -> Result<Vec<String>, String> {
-    let name = |rest: &str| Some(rest.split_once("fn ")?.1.split_once('(')?.0.to_owned());
+    tests_marked(file, |_| true)
+}
+
+/// Those whose further attributes are wanted.
+fn tests_marked(file: &Path, is_wanted: fn(&str) -> bool) -> Result<Vec<String>, String> {
+    let name = |rest: &str| {
+        let (_, function) = rest.split_once("fn ").filter(|(attributes, _)| is_wanted(attributes))?;
+        Some(function.split_once('(')?.0.to_owned())
+    };
     Ok(read(file)?.split("test]").skip(1).filter_map(name).collect())
 }
