@@ -12,6 +12,7 @@ use crate::files::{failed, read, write};
 use crate::history::{self, PREVIOUS};
 use crate::published::PUBLIC;
 use crate::run::{cargo_command, command, root, run, run_all, target};
+use crate::rust_tabs::EXCLUDED;
 use crate::tools::SEMVER_CHECKS;
 use crate::tools::setup::WASM;
 
@@ -26,7 +27,11 @@ struct Platform {
 
 const PLATFORMS: [Platform; 2] = [
     // With an example, dependencies have the same features as for clippy.
-    Platform { triple: None, crates: &PUBLIC, selection: &["--workspace", "--example=echo"] },
+    Platform {
+        triple: None,
+        crates: &PUBLIC,
+        selection: &["--workspace", "--example=echo", EXCLUDED[0], EXCLUDED[1]],
+    },
     Platform {
         triple: Some(WASM),
         crates: &["paxoskv-web", "paxoskv-transport-webrtc", "paxoskv-transport-ws"],
