@@ -1,10 +1,9 @@
 //! Sorted maps and sets, sorting and collecting, optimised for code size on WebAssembly.
 //!
 //! On native targets, `Map` and `Set` are the standard library's B-trees. A B-tree adds 8 kB of code for each element
-//! type, and with the dozens of types in PaxosKV that would be a quarter of the browser download. On WebAssembly, a map
-//! is therefore a sorted `Vec` of boxed entries. The code that moves boxes does not depend on their contents, so all
-//! maps share it. Insertion and removal take linear time, moving four bytes for each later entry. So a
-//! collection that grows with the store must be a B-tree on every target.
+//! type, and PaxosKV has dozens of them. On WebAssembly, a map is therefore a sorted `Vec` of boxed entries. The code
+//! that moves boxes does not depend on their contents, so all maps share it. Insertion and removal take linear time,
+//! moving four bytes for each later entry. So a collection that grows with the store must be a B-tree on every target.
 
 mod gather;
 #[cfg(any(test, target_family = "wasm"))]
