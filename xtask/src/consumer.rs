@@ -78,9 +78,8 @@ pub(crate) fn build_chat() -> Result<(), String> {
     check_versions(&read(&from.join("Cargo.lock"))?, &read(&to.join("Cargo.lock"))?)
 }
 
-/// Builds and runs the application, its tests, and the test of the Rust tutorial.
+/// Builds and runs the application that [`resolve`] has created, its tests, and the test of the Rust tutorial.
 pub(crate) fn test() -> Result<(), String> {
-    resolve()?;
     let small = path("small");
     write(&small.join("tests/failover.rs"), failover_test(&read(&root().join("docs/start/rust.md"))?)?)?;
     certificate::self_signed(&small, &["127.0.0.1".to_owned()])?;

@@ -253,7 +253,7 @@ fn long() -> Vec<Part> {
 /// The parts of the long tier that mostly compile.
 fn long_builds() -> Vec<Part> {
     vec![
-        Part::new("long/consumer", consumer::test).after(&["build/crates"]).reads(CONSUMER).reads(PRODUCT),
+        Part::new("long/consumer", consumer::test).after(&["check/consumer"]).reads(CONSUMER).reads(PRODUCT),
         Part::new("long/wasi", checks::wasi).reads(&["core/src", "sorted"]),
         Part::new("long/benchmarks", native::benchmarks).reads(PRODUCT).reads(&["bench", "docs"]),
         Part::new("long/rust-tabs", rust_tabs::build_as_in_tutorial)
