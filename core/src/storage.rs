@@ -106,6 +106,15 @@ pub trait Storage {
     /// this one has it open, an empty batch can succeed immediately.
     fn apply(&mut self, batch: Batch) -> impl Future<Output = Result<(), StorageError>>;
 
+    /// Returns whether nobody else can open the store until this value is dropped, as under a file lock. It is called
+    /// once, after [`open`](Self::open). The default is `false`.
+    ///
+    /// A seat with an exclusive store acknowledges heartbeats without waiting for a batch, so a slow disk ends no lock.
+    /// **A wrong `true` can give a lock two holders**, because a replaced process would go on acknowledging them.
+    fn is_exclusive(&self) -> bool {
+        false
+    }
+
     /// Returns the [quota](crate::Builder::quota) in bytes for a seat that sets none. It is called about once a second
     /// and must not block. The default is 2 GiB, or 256 MiB on 32-bit targets.
     ///

@@ -118,13 +118,13 @@ fn a_seat_with_a_hung_disk_stays_bounded_and_recovers() {
         }
         let growth = ALLOCATOR.current_usage().saturating_sub(before);
         assert!(growth < limit, "{growth} bytes after {count} values");
-        world.link_all(&[1, 2, 3]);
-        assert_eq!(world.are_linked(1, 3), is_one_key);
+        let call = world.call(3, put(&key(&format!("probe {count}")), "value", vec![]), None);
+        world.pass(1);
+        assert_eq!(world.has_value(call), is_one_key);
     }
     (world.hung_disks, world.arrives) = (Vec::new(), None);
     world.pass(1);
     world.kill(2);
-    world.link(1, 3);
     assert_eq!(world.put_number(3, "after", 1), Some((1, true)));
 }
 

@@ -95,7 +95,10 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let gathers_calls = self.setup.seat.is_none();
         let has_records = !loaded.records.is_empty();
         // Boxed, because this future is copied several times on its way to an executor, whose stack may be small.
-        let replica = Box::new(Replica::new(self.setup, loaded)?);
+        let mut replica = Box::new(Replica::new(self.setup, loaded)?);
+        if self.storage.is_exclusive() {
+            replica.mark_exclusive();
+        }
         if has_records {
             // A poll that loads records uses no other port, so a native node can make it on a blocking thread.
             yield_now().await;

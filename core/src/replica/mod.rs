@@ -179,7 +179,7 @@ impl Replica {
             round: first_round(&membership, &mut random),
             random,
             timers: Timers::default(),
-            outbox: Outbox::new(settings.max_frame, rules, seat.is_none()),
+            outbox: Outbox::new(settings.max_frame, rules, seat),
             events: VecDeque::new(),
             query: 0,
             counters: Counters::default(),
@@ -237,6 +237,11 @@ impl Replica {
         replica.peers.review(&mut replica.cx, &replica.membership);
         replica.publish_vote();
         replica
+    }
+
+    /// Records that the store [is exclusive](crate::Storage::is_exclusive). Call it before the first input.
+    pub fn mark_exclusive(&mut self) {
+        self.cx.outbox.set_exclusive(true);
     }
 
     /// Records that a link [is relayed](crate::Transport::is_relayed). Call it right after its [`Input::LinkUp`].

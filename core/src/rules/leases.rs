@@ -71,6 +71,18 @@ super::group::group! { $ leases:
     erase_what_was_seen: EraseWhatWasSeen,
     /// A heartbeat's age is measured from when it was sent, not from when it was acknowledged.
     heartbeats_from_sending: HeartbeatsFromSending,
+    /// Unless its store is exclusive, a seat acknowledges a heartbeat only after a batch.
+    ///
+    /// Counterexample: a replaced process goes on acknowledging an owner that its successor suspects.
+    acks_detect_takeovers: AcksDetectTakeovers,
+    /// A seat opens no session before its boot is durable.
+    ///
+    /// Counterexample: it crashes, and the next boot has the same number, so two sessions have one ID.
+    sessions_wait_for_boot: SessionsWaitForBoot,
+    /// A seat that acknowledges at once grants an extension only if the episode's entry is durable.
+    ///
+    /// Counterexample: the seats restart, inherit nothing, and end a session whose owner still relies on a heartbeat.
+    grants_are_durable: GrantsAreDurable,
     /// A seat counts no silence during an extension that it has granted.
     extensions_delay_suspicion: ExtensionsDelaySuspicion,
     /// After a restart or a reconfiguration, a seat waits for every extension that may have been granted before.

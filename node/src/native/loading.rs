@@ -46,6 +46,10 @@ impl Loader {
 }
 
 impl<S: Storage> Storage for Announcing<S> {
+    fn is_exclusive(&self) -> bool {
+        self.storage.is_exclusive()
+    }
+
     fn default_quota(&self) -> u64 {
         self.storage.default_quota()
     }

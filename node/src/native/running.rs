@@ -395,6 +395,11 @@ impl Kept {
 }
 
 impl Storage for Kept {
+    #[cfg(feature = "disk")]
+    fn is_exclusive(&self) -> bool {
+        matches!(self, Self::Folder(storage, _) if storage.is_exclusive())
+    }
+
     fn default_quota(&self) -> u64 {
         match self {
             Self::Nothing => NoStorage.default_quota(),

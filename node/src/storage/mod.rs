@@ -247,6 +247,10 @@ async fn yield_once() {
 }
 
 impl paxoskv_core::Storage for LogStorage {
+    fn is_exclusive(&self) -> bool {
+        true
+    }
+
     fn default_quota(&self) -> u64 {
         crate::limits::memory_quota().min(self.worker.disk_quota())
     }

@@ -44,6 +44,8 @@ pub struct World {
     /// The node whose disk writes only while time passes.
     pub slow_disk: Option<u8>,
     pub hung_disks: Vec<u8>,
+    /// Whether nodes start with exclusive stores.
+    pub is_exclusive: bool,
     /// Nodes that wait for such a write.
     writing: Vec<u8>,
     /// How often each disk was opened, and how many nodes were started.
@@ -144,6 +146,9 @@ impl World {
         let make = self.make.unwrap_or(|setup, loaded| Replica::new(setup, loaded).unwrap());
         let mut node = make(setup, loaded);
         self.quotas.get(&name).inspect(|bytes| node.set_quota(**bytes));
+        if self.is_exclusive {
+            node.mark_exclusive();
+        }
         self.nodes.insert(name, node);
         self.run([(name, Input::Tick)]);
     }
@@ -153,6 +158,14 @@ impl World {
         self.nodes.remove(&name);
         let others: Vec<u8> = self.nodes.keys().copied().collect();
         others.into_iter().for_each(|other| self.unlink(name, other));
+    }
+
+    /// Ends a node whose disk hangs, and puts back what that had before.
+    pub fn crash_to(&mut self, name: u8, disk: BTreeMap<Vec<u8>, Vec<u8>>) {
+        self.kill(name);
+        self.writing.retain(|writer| *writer != name);
+        self.hung_disks.retain(|hung| *hung != name);
+        self.disks.insert(name, disk);
     }
 
     pub fn copy_disk(&mut self, from: u8, to: u8) {

@@ -138,6 +138,11 @@ pub struct SlowStorage<W = Duration> {
 /// How long a write takes.
 pub trait WriteTime {
     fn wait(&mut self, timer: &VirtualTimer, batch: &Batch) -> impl Future<Output = ()>;
+
+    /// Whether the store counts as locked, like the real log.
+    fn is_exclusive(&self) -> bool {
+        false
+    }
 }
 
 impl WriteTime for Duration {
@@ -158,6 +163,10 @@ pub fn needs_sync(batch: &Batch) -> bool {
 }
 
 impl<W: WriteTime> Storage for SlowStorage<W> {
+    fn is_exclusive(&self) -> bool {
+        self.write.is_exclusive()
+    }
+
     async fn open(&mut self) -> Result<Loaded, StorageError> {
         self.inner.open().await
     }

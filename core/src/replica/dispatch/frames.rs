@@ -151,6 +151,10 @@ impl Replica {
             }
             Message::Ping { number, learned } => {
                 self.send_pong(link, number);
+                if self.stall.is_withdrawn() {
+                    // It falls behind, so observers and other seats should avoid it like one that catches up.
+                    return self.cx.outbox.send(&[link], &Message::Copying {});
+                }
                 self.peers.send_catching_up(&mut self.cx, &self.membership, link);
                 self.consider_catch_up(link, learned);
             }

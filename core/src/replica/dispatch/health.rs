@@ -7,8 +7,8 @@ use crate::replica::client::{self, Request};
 use crate::replica::health::{Reporter, releases};
 use crate::replica::runtime::Event;
 use crate::transport::{CloseReason, LinkId};
-use crate::types::{Error, Health};
-use crate::wire::{Claim, DigestPage, Op, Outcome, Report};
+use crate::types::{Bootstrap, Error, Health, Lease};
+use crate::wire::{Claim, DigestPage, Message, Op, Outcome, Report, group};
 
 /// The limit, in bytes, of the rows that wait for a stalled disk. Only a batch frees those of erased keys.
 const MAX_UNWRITTEN: usize = 32 << 20;
@@ -42,9 +42,27 @@ impl Replica {
             && table.journal.unwritten_bytes(&table.records) > MAX_UNWRITTEN
         {
             self.stall.withdraw();
+        }
+        if self.stall.may_disconnect(self.cx.now)
+            && self.peers.has_voting_quorum(&self.cx, &self.membership)
+            && self.sessions.answered_until() < Some(self.cx.now)
+        {
+            self.stall.disconnect();
             for link in self.peers.links() {
                 self.peers.close(&mut self.cx, &self.membership, link, stalled());
             }
+        }
+    }
+
+    /// Whether even a withdrawn seat handles a message of another seat. Holders need its acknowledgements, which count
+    /// only for the latest roster, and its own holders need their releases.
+    pub(super) fn is_needed_by_holders(&self, message: &Message) -> bool {
+        let queried = message.replies_to().and_then(|query| self.registers.attempts.queried(query.number));
+        let queried = queried.and_then(|slot| self.registers.records().id(slot));
+        match (message, message.register().map(|register| &register.id).or(queried)) {
+            (group!(liveness), _) => true,
+            (Message::Chosen { .. }, Some(id)) if Bootstrap::decides_seats(id) => true,
+            (_, id) => id.is_some_and(|id| Lease::of_end(id).is_some() && self.registers.has_attempt(id)),
         }
     }
 

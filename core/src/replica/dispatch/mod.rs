@@ -64,7 +64,7 @@ impl Replica {
         }
         let cx = &mut self.cx;
         match input {
-            Input::LinkUp { link, .. } if self.stall.is_withdrawn() => {
+            Input::LinkUp { link, .. } if self.stall.is_disconnected() => {
                 cx.outbox.close(link, health::stalled())
             }
             Input::LinkUp { link, dialed, attested, addresses } => {
@@ -134,6 +134,7 @@ impl Replica {
 
     fn handle_persisted(&mut self) {
         self.stall.finish_batch(self.cx.now);
+        self.registers.table.journal.finish_batch();
         if self.membership.persisted() {
             // The batch had the bootstrap. Peers ignore this seat's votes and responses until a Hello has named its
             // cluster, so that Hello must leave before the messages that waited for the batch.

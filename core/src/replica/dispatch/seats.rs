@@ -22,6 +22,9 @@ impl Replica {
         if self.cx.me.seat.is_none() {
             return; // An observer has no acceptor, and learns nothing.
         }
+        if self.stall.is_withdrawn() && from.link.is_some() && !self.is_needed_by_holders(message) {
+            return; // This is as safe as the loss of the message.
+        }
         if message.is_query()
             && from
                 .link

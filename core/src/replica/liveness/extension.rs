@@ -155,17 +155,24 @@ pub(crate) fn grant(
 ) -> Granted {
     let (asked, mut level) = (Episode::of_heartbeat(number), Level::NONE);
     if asked.level > Level::NONE && is_enabled(&cx.settings) && electorate.hears_sessions(cx) {
-        let permanent = Level::MAX.and_lower().rev().map(|level| Episode { level, number: 0 });
+        let decided_by = |change| {
+            let permanent = Level::MAX.and_lower().rev().map(|level| Episode { level, number: 0 });
+            let mut episodes = std::iter::once(asked).chain(permanent);
+            episodes.find(|episode| episode.is_decided(cx.rules, registers.records(), incarnation, change))
+        };
         let by_change = electorate.overlap(cx).map_or(u64::MAX, |overlap| overlap.last_change);
-        let is_decided =
-            |episode: &Episode| episode.is_decided(cx.rules, registers.records(), incarnation, by_change);
-        if let Some(decided) = std::iter::once(asked).chain(permanent).find(is_decided) {
-            // The acknowledgement waits for this write.
-            registers.table.write_now(&decided.key(incarnation));
-            level = asked.level.min(decided.level);
+        let learned = decided_by(by_change);
+        let granted = match cx.outbox.acknowledges_at_once() && cx.rules.grants_are_durable() {
+            true => decided_by(by_change.min(registers.table.journal.last_durable())),
+            // The acknowledgement waits for the write below.
+            false => learned,
+        };
+        level = granted.map_or(Level::NONE, |granted| asked.level.min(granted.level));
+        if let Some(learned) = learned {
+            registers.table.write_now(&learned.key(incarnation));
         }
         let id = asked.key(incarnation);
-        if level < asked.level && !registers.has_attempt(&id) {
+        if learned.is_none_or(|learned| learned.level < asked.level) && !registers.has_attempt(&id) {
             let leases = asked.lease(incarnation).as_slice().to_vec();
             let entry = Entry { leases, ..cx.entry(Entry::of_end().value) };
             registers.submit(cx, &id, Origin::Cluster, Goal::Put { entry, within: None, turn: None });

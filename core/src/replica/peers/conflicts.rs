@@ -45,6 +45,8 @@ pub(crate) fn copy_advice(seat: Seat, has_voted: bool) -> String {
 /// Makes this node [resign](Peers::resign) after the next batch. If its store was not copied but taken over, as happens
 /// between tabs, that batch fails first.
 pub(super) fn give_way(outbox: &mut Outbox, me: Run, rival: Run, stops_both: bool) {
+    // Its rival may be accepted while that batch hangs.
+    outbox.set_exclusive(false);
     outbox.hold(Event::Outranked(Conflict { run: me, rival, stops_both }));
 }
 

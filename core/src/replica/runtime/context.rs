@@ -203,7 +203,7 @@ impl Context {
             unix: Duration::from_secs(1_000),
             random: Random::new([1; 32], 0),
             timers: Timers::default(),
-            outbox: Outbox::new(settings.max_frame, rules, true),
+            outbox: Outbox::new(settings.max_frame, rules, None),
             events: VecDeque::new(),
             round: Round(0),
             query: 0,

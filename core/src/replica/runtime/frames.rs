@@ -157,7 +157,7 @@ mod tests {
     #[test]
     fn the_longest_message_fits_on_the_links_to_four_seats() {
         let longest = 32 << 20;
-        let (outbox, message) = (Outbox::new(longest, Rules::default(), true), vec![0; longest]);
+        let (outbox, message) = (Outbox::new(longest, Rules::default(), None), vec![0; longest]);
         let mut frames = Frames::default();
         (0..4).for_each(|link| frames.add(LinkId(link), &[&message], longest, outbox.max_waiting));
         assert_eq!(frames.bytes, 4 * longest);

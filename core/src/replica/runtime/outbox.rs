@@ -5,6 +5,9 @@
 //! proposer, reader and learner rely only on durable statements, and their conclusions can be sent at once: proposals,
 //! decisions and replies to clients. Nothing at all is sent before the node's boot is durable.
 //!
+//! An acknowledgement of a heartbeat states nothing that is stored. It waits for a batch only to show that no other
+//! process has taken the store over, which an exclusive store rules out.
+//!
 //! The queues are limited, because a short query can have a long reply. A message that does not fit is dropped, as it
 //! may be on any link, and the query is sent again.
 
@@ -23,8 +26,8 @@ use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
 use crate::storage::Batch;
 use crate::transport::{CloseReason, LinkId};
-use crate::types::Bootstrap;
-use crate::wire::{Departure, Message};
+use crate::types::{Bootstrap, Seat};
+use crate::wire::{Beat, Departure, Message};
 
 /// The largest frame, in bytes, into which messages are packed. A longer message is split into parts.
 pub(crate) const FRAME: usize = 16 << 10;
@@ -52,6 +55,10 @@ pub(crate) struct Outbox {
     /// [`MAX_WAITING`], raised if the frame limit is above its default.
     pub(super) max_waiting: usize,
     rules: Rules,
+    /// `None` for an observer.
+    seat: Option<Seat>,
+    /// See [`Storage::is_exclusive`](crate::Storage::is_exclusive).
+    is_exclusive: bool,
     /// Whether this boot is durable. Always true for an observer, which does not count its boots.
     open: bool,
     /// Whether this process has made a promise, proposal or vote that a copy of its store would not know of.
@@ -83,13 +90,15 @@ struct Held {
 }
 
 impl Outbox {
-    pub(crate) fn new(max_frame: usize, rules: Rules, open: bool) -> Self {
+    pub(crate) fn new(max_frame: usize, rules: Rules, seat: Option<Seat>) -> Self {
         Self {
             max_frame: max_frame.min(FRAME),
             // The longest message has to fit on the links to a quorum at once.
             max_waiting: rules.max_waiting(MAX_WAITING.max(max_frame.saturating_mul(8))),
             rules,
-            open,
+            seat,
+            is_exclusive: false,
+            open: seat.is_none(),
             has_voted: false,
             outputs: VecDeque::new(),
             free: Frames::default(),
@@ -186,9 +195,28 @@ impl Outbox {
             Message::Accept { register, .. } if Bootstrap::decides(&register.id) => {
                 self.rules.one_bootstrap_per_founder()
             }
+            // A forwarded acknowledgement is another seat's statement.
+            Message::HeartbeatAck { seat, .. } if Some(*seat) != self.seat => false,
+            // An echo measures the disk, so it waits in any case.
+            Message::HeartbeatAck { number, .. } | Message::RelayedHeartbeatAck { number, .. }
+                if self.acknowledges_at_once() && matches!(Beat::from_wire(*number), Beat::Sessions(_)) =>
+            {
+                false
+            }
             // Among them Promise and Accepted: see the table in `wire::table`.
             _ => message.departure() == Departure::WhenDurable && self.rules.persist_before_answer(),
         }
+    }
+
+    pub(crate) fn set_exclusive(&mut self, is_exclusive: bool) {
+        self.is_exclusive = is_exclusive;
+    }
+
+    /// Whether this seat acknowledges the heartbeats of sessions without a batch. Its own sessions are named after its
+    /// boot, so that has to be durable first.
+    pub(crate) fn acknowledges_at_once(&self) -> bool {
+        (self.is_exclusive || !self.rules.acks_detect_takeovers())
+            && (self.open || !self.rules.sessions_wait_for_boot())
     }
 
     /// Holds an event until the next batch is durable.

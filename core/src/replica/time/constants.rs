@@ -137,6 +137,9 @@ pub(crate) mod stall {
 
     /// A slow disk gets twice the time of its previous write on top, up to this much: that write may itself have hung.
     pub(crate) const MAX_ALLOWANCE: Duration = Duration::from_secs(30);
+
+    /// By this age of a batch, other seats whose disks have stalled at the same time have reported that.
+    pub(crate) const DISCONNECT_AFTER: Duration = Duration::from_secs(60);
 }
 
 /// Batches.

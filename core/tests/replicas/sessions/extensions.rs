@@ -10,7 +10,7 @@ use crate::rules::{needs, sent_by};
 use paxoskv_support::stepped::{World, key, put};
 use paxoskv_support::virtual_time;
 
-const HOLDER: u8 = 5;
+pub(super) const HOLDER: u8 = 5;
 
 /// Requests a session over links with a round trip of 1.2 s, for which a heartbeat must count for 4 s.
 fn open(world: &mut World, seats: &[u8]) {
@@ -84,7 +84,7 @@ fn restart_seats(world: &mut World) {
 }
 
 /// Whether the holder no longer relies on its session when its key is removed.
-fn has_given_up_at_removal(world: &mut World, id: &KeyId) -> bool {
+pub(super) fn has_given_up_at_removal(world: &mut World, id: &KeyId) -> bool {
     for _ in 0..500 {
         if !world.knows(1, id) {
             return !world.is_answered(HOLDER);

@@ -1,6 +1,7 @@
 //! The failure detector, clocks and the keys of sessions.
 
 mod clocks;
+mod disks;
 mod extensions;
 mod overlaps;
 mod scans;

@@ -4,7 +4,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-int fdatasync(int file) {
+static int once_released(long call, int file) {
     while (access(getenv("HUNG_DISK_SWITCH"), F_OK) == 0) usleep(20000);
-    return syscall(SYS_fdatasync, file);
+    return syscall(call, file);
 }
+
+int fdatasync(int file) { return once_released(SYS_fdatasync, file); }
+
+int fsync(int file) { return once_released(SYS_fsync, file); }

@@ -21,7 +21,7 @@ fn metric(url: &str, name: &str) -> Option<u64> {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn hung_disks_are_reported_and_do_not_prevent_a_stop() {
+fn hung_disks_are_reported_and_neither_end_a_lock_nor_prevent_a_stop() {
     let cluster = Cluster::default();
     let file = |name: &str| cluster.folder().join(name).display().to_string();
     let (source, library) =
@@ -38,6 +38,9 @@ fn hung_disks_are_reported_and_do_not_prevent_a_stop() {
     // A seat logs its quorum before the bootstrap is on its disk. Its peers answer its reads only after that.
     let get = |seat, path: &str| ask(&cluster.address(seat), &format!("GET {path}"), &[], b"");
     (1..=3).for_each(|seat| _ = get(seat, "/v1/kv/key?timeout=60s").is(404));
+    let job = format!("echo held; until [ -e '{}' ]; do sleep 0.1; done", file("finish"));
+    let holder = Process::start(&["lock", "job", "--at", &cluster.address(1), "--", "sh", "-c", &job], b"");
+    assert_eq!(holder.prints(0), "held");
     [2, 3].into_iter().for_each(|seat| fs::write(switch(seat), "").unwrap());
     let put = cluster.command(1, &["put", "key", "value", "--timeout", "60s"]);
     nodes[1..].iter().for_each(|node| _ = node.logs("the disk is stalled"));
@@ -55,6 +58,8 @@ fn hung_disks_are_reported_and_do_not_prevent_a_stop() {
 
     fs::remove_file(switch(2)).unwrap();
     put.end().done();
+    fs::write(file("finish"), "").unwrap();
+    holder.end().done();
     until("readiness", || (get(2, "/readyz").status == 200).then_some(()));
     get(3, "/readyz").is(503);
     assert!(

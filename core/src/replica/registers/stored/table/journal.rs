@@ -34,6 +34,8 @@ pub(crate) struct Journal {
     last: u64,
     /// The last change that is in a batch. After a crash, later numbers may be given to other changes.
     batched: u64,
+    /// The last change that is on disk.
+    durable: u64,
     /// The number of different keys that have changed since change number `counted_after`.
     changed_keys: usize,
     counted_after: u64,
@@ -50,7 +52,7 @@ impl Journal {
     /// Continues the numbering after a change that is on disk. Its row may have been deleted.
     pub(crate) fn load_last_change(&mut self, last: u64) {
         self.last = self.last.max(last);
-        (self.batched, self.counted_after) = (self.last, self.last);
+        (self.batched, self.durable, self.counted_after) = (self.last, self.last, self.last);
     }
 
     /// Gives a change of a key's state the next number.
@@ -103,6 +105,15 @@ impl Journal {
     pub(super) fn start_batch(&mut self) -> Vec<Slot> {
         (self.is_urgent, self.lazy_since, self.batched) = (false, None, self.last);
         take_list(&mut self.dirty)
+    }
+
+    /// Records that the batch in progress is durable.
+    pub(crate) fn finish_batch(&mut self) {
+        self.durable = self.batched;
+    }
+
+    pub(crate) fn last_durable(&self) -> u64 {
+        self.durable
     }
 
     pub(crate) fn last_change(&self) -> u64 {
