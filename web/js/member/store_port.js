@@ -21,6 +21,8 @@ export class StorePort {
   capacity = () => undefined;
   /** @type {number | undefined} The same if the store had the disk to itself. */
   ceiling;
+  /** Whether nobody else can open the store. */
+  isExclusive = false;
 
   #create;
 

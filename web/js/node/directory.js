@@ -10,7 +10,7 @@ import { decode } from "../common/decode.js";
 import { messageOf } from "../common/errors.js";
 import { toError } from "../member/calls.js";
 import { DIRECTORY_MODE, FILE_MODE } from "../storage/private_files.js";
-import { tryLock } from "./directory_lock.js";
+import { locksExclusively, tryLock } from "./directory_lock.js";
 import { newRecord, readRecord } from "./glue.js";
 
 /** @typedef {{ bytes: Uint8Array, cluster: string, hasCluster: boolean, isSeated: boolean }} InstanceRecord */
@@ -31,6 +31,9 @@ export function defaultParent(/** @type {string} */ cluster) {
 export const firstRecord = (cluster, hasCluster) => newRecord(cluster, randomBytes(16), hasCluster);
 
 export class Directory {
+  /** Whether no other instance can take it before it is closed. */
+  isExclusive = false;
+
   #path;
   #lock;
 
@@ -67,6 +70,7 @@ export class Directory {
       const [directory, stored] = [new Directory(path, lock), await read(path)];
       if (stored && stored.cluster !== cluster) return await lock.release().then(() => undefined);
       directory.#check(Boolean(stored));
+      directory.isExclusive = await locksExclusively(path);
       const record = stored?.bytes ?? firstRecord(cluster, await hasNativeData(dirname(path), cluster));
       if (!stored) await directory.save(record);
       return { directory, record };

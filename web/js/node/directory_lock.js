@@ -2,15 +2,29 @@
 //
 // These runtimes cannot lock a file, so the lock is a Unix socket that accepts connections while its process lives. A
 // dead process leaves its socket behind, and replacing that would be a race. So the next owner binds the next number.
-// The lock only spreads instances over directories: `storage/files.js` fences off a second writer in any case.
+//
+// A socket can be reached only within one kernel, so the lock is exclusive only on a local file system. Elsewhere it
+// just spreads instances over directories. `storage/files.js` fences off a second writer in any case.
 
 import { createHash } from "node:crypto";
-import { open, readdir, realpath, rm } from "node:fs/promises";
+import { open, readdir, realpath, rm, statfs, writeFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 
 import { ignore } from "../common/errors.js";
+import { FILE_MODE } from "../storage/private_files.js";
 
 /** @typedef {{ release(): Promise<void> }} Lock */
+
+/** The types of local file systems on Linux, from `statfs(2)`. */
+const LOCAL = {
+  btrfs: 0x9123683e,
+  ext4: 0xef53,
+  f2fs: 0xf2f52010,
+  overlay: 0x794c7630,
+  tmpfs: 0x01021994,
+  xfs: 0x58465342,
+  zfs: 0x2fc12fc1,
+};
 
 /** The longest path of a socket on every system, in bytes, less the file's name. */
 const MAX_PATH = 88;
@@ -32,29 +46,50 @@ export async function tryLock(directory) {
   return { release: () => lock.release().then(() => handle.close()) };
 }
 
+/** @type {(directory: string) => Promise<boolean>} Whether a lock there keeps out every other instance. */
+export async function locksExclusively(directory) {
+  if (process.platform !== "linux") return false;
+  return statfs(directory).then(({ type }) => Object.values(LOCAL).includes(type), () => false);
+}
+
 /** @type {(directory: string) => Promise<Lock | undefined>} */
 async function lockNext(directory) {
   const numbers = async () =>
     (await readdir(directory)).flatMap((name) => /^lock-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
   const path = (/** @type {number} */ number) => `${directory}/lock-${number}`;
+  const areDead = async (/** @type {number[]} */ all) =>
+    !(await Promise.all(all.map((number) => isAlive(path(number))))).includes(true);
   const earlier = await numbers();
-  if ((await Promise.all(earlier.map((number) => isAlive(path(number))))).includes(true)) return undefined;
+  if (!(await areDead(earlier))) return undefined;
   const own = Math.max(0, ...earlier) + 1;
   const lock = await bind(path(own));
   if (!lock) return undefined;
-  // This process may have been paused while others came and went.
-  if ((await numbers()).some((number) => number !== own && !earlier.includes(number))) {
-    return lock.release().then(() => undefined);
+  try {
+    // This process may have been paused while others came and went, and they may have used a number again.
+    const now = await numbers();
+    const others = now.filter((number) => number !== own);
+    if (now.includes(own) && others.every((number) => earlier.includes(number)) && (await areDead(others))) {
+      await Promise.all(others.map((number) => rm(path(number), { force: true })));
+      // Closing removes the socket. The file that stays keeps its number from being used again.
+      const retire = () => writeFile(path(own + 1), "", { flag: "wx", mode: FILE_MODE }).catch(ignore);
+      return { release: () => retire().then(lock.release) };
+    }
+  } catch (error) {
+    await lock.release();
+    throw error;
   }
-  await Promise.all(earlier.map((number) => rm(path(number), { force: true })));
-  return lock;
+  return lock.release().then(() => undefined);
 }
 
-/** @type {(path: string) => Promise<boolean>} */
+/** @type {(path: string) => Promise<boolean>} Rejects if that cannot be known, as without a free descriptor. */
 function isAlive(path) {
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const probe = connect(path, () => (probe.destroy(), resolve(true)));
-    probe.on("error", (/** @type {NodeJS.ErrnoException} */ { code }) => resolve(code === "EAGAIN"));
+    probe.on("error", (/** @type {NodeJS.ErrnoException} */ error) => {
+      if (["ECONNREFUSED", "ENOENT", "ENOTSOCK"].includes(error.code ?? "")) resolve(false);
+      else if (["EAGAIN", "ECONNRESET"].includes(error.code ?? "")) resolve(true);
+      else reject(error);
+    });
   });
 }
 

@@ -172,7 +172,8 @@ export class Host {
     const tab = /** @type {Tab} */ (this.#tab);
     const store = this.#directory ? undefined : (this.#memory ??= inMemory());
     const wasm = { ...this.#plan.wasm, checksum };
-    const plan = { ...this.#plan, wasm, size, isSpare: size === undefined, data: this.#directory?.store, store };
+    const [data, ownsData] = [this.#directory?.store, this.#directory?.isExclusive];
+    const plan = { ...this.#plan, wasm, size, isSpare: size === undefined, data, ownsData, store };
     this.#failure = undefined;
     try {
       const node = await Node.start({ plan, changed: () => tab.changed() }, seat, []);

@@ -29,10 +29,11 @@ async function fromMemory() {
  *
  * @param {string} directory
  */
-function spaceIn(directory) {
+async function spaceIn(directory) {
   const fs = builtin("fs");
   let existing = builtin("path").resolve(directory);
-  const names = fs.existsSync(existing) ? fs.readdirSync(existing) : [];
+  // A listing can wait for the disk, and must not block heartbeats. The synchronous calls read the kernel's caches.
+  const names = fs.existsSync(existing) ? await fs.promises.readdir(existing) : [];
   for (let depth = 0; depth < 64 && !fs.existsSync(existing); depth++) existing = builtin("path").dirname(existing);
   const { bavail, bfree, blocks, bsize } = fs.statfsSync(existing);
   if (blocks === 0) throw new Error("the file system reports no size");
@@ -62,18 +63,18 @@ export async function defaultQuota(plan) {
 
 /**
  * Measures the largest store that fits in a data directory. `capacity` returns the last measurement and starts the
- * next, which runs after the replica's turn. `ceiling` is what fits without the files of other programs.
+ * next. `ceiling` is what fits without the files of other programs.
  *
  * @param {string} directory
  */
-export function diskCapacity(directory) {
+export async function diskCapacity(directory) {
   /** @type {number | undefined} */
   let bytes;
   /** @type {number | undefined} */
   let ceiling;
-  const measure = () => {
+  const measure = async () => {
     try {
-      const { own, all } = spaceIn(directory);
+      const { own, all } = await spaceIn(directory);
       const next = Math.ceil(own / DISK_SHARE);
       ceiling = all / DISK_SHARE;
       if (bytes === undefined || Math.abs(next - bytes) > bytes / SMALL_CHANGE) bytes = next;
@@ -81,9 +82,11 @@ export function diskCapacity(directory) {
       // The runtime or the file system reports no space, so any earlier measurement stands.
     }
   };
-  measure();
+  await measure();
+  /** @type {Promise<unknown> | undefined} */
+  let measuring;
   const capacity = () => {
-    queueMicrotask(measure);
+    measuring ??= measure().then(() => (measuring = undefined));
     return bytes;
   };
   return { capacity, ceiling };

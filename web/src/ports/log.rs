@@ -44,6 +44,9 @@ extern "C" {
     /// The same if the store had the disk to itself.
     #[wasm_bindgen(method, getter)]
     fn ceiling(this: &Disk) -> Option<f64>;
+    /// Whether nobody else can open the store.
+    #[wasm_bindgen(method, getter, js_name = isExclusive)]
+    fn is_exclusive(this: &Disk) -> bool;
 
     type Failure;
 
@@ -108,6 +111,10 @@ impl Log {
 }
 
 impl Storage for Log {
+    fn is_exclusive(&self) -> bool {
+        self.disk.is_exclusive()
+    }
+
     fn default_quota(&self) -> u64 {
         self.disk.quota().into()
     }
