@@ -147,6 +147,13 @@ impl Run {
         }
     }
 
+    /// Ends faults that do not cut links.
+    pub(super) fn lift(&self, faults: &[Fault]) {
+        self.log(format_args!("faults end: {faults:?}"));
+        self.conditions().faults.retain(|fault| !faults.contains(fault));
+        self.conditions().waiters.drain(..).for_each(Waker::wake);
+    }
+
     fn clear_faults(&self) {
         // The network releases what its cuts have stalled. The faults are still in force, so that is lost.
         self.network.heal();

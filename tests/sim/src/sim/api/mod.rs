@@ -13,6 +13,7 @@
 //! | `oracle` | Safety of locks and sessions |
 //! | `progress`, `key_rivals`, `lock_rivals`, `idle`, `restore` | The checks at the end |
 //! | `bystanders` | Holders and waiters, while another seat is replaced or restarts |
+//! | `disk_stalls` | Holders, while disks suddenly stall |
 //! | `restarts` | A TTL, while seats keep restarting or are replaced |
 //! | `prefix_erase` | An erase by prefix, while writers keep adding keys |
 //! | `recovery`, `timing` | The comparison with a new cluster, once faults and load have ended |
@@ -44,6 +45,7 @@
 
 mod aged;
 mod bystanders;
+mod disk_stalls;
 mod embedded;
 mod faults;
 mod idle;
@@ -224,6 +226,7 @@ impl Run {
             30..60 => self.check_order_of_waiters().await,
             60..90 if self.scenario.has_observer => self.check_expiry_across_restarts().await,
             90..110 if self.scenario.has_observer => self.check_prefix_erase().await,
+            110..190 => self.check_disk_stalls().await,
             _ => Ok(()),
         }
     }

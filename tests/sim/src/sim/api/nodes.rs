@@ -169,6 +169,10 @@ impl Transport for Ports {
 }
 
 impl WriteTime for Ports {
+    fn is_exclusive(&self) -> bool {
+        self.run.scenario.has_exclusive_stores
+    }
+
     async fn wait(&mut self, timer: &VirtualTimer, batch: &Batch) {
         if needs_sync(batch) {
             if let Some(activity) = &mut self.run.conditions().activity {

@@ -80,6 +80,8 @@ pub(super) struct Scenario {
     pub(super) has_upgrade: bool,
     /// If set, the seats start with the stores of this aged cluster.
     pub(super) past: Option<u64>,
+    /// Whether the stores are locked, as those of native nodes are.
+    pub(super) has_exclusive_stores: bool,
 }
 
 impl Scenario {
@@ -117,6 +119,7 @@ impl Scenario {
             regions: Dice::new(!seed).one_of([None, None, Some(2), Some(3)]).filter(|_| !is_lasting),
             has_upgrade: !is_lasting && seed.is_multiple_of(12),
             past: (seed % 3 == 1).then_some(seed / 3 % PASTS),
+            has_exclusive_stores: Dice::new(seed.rotate_left(48)).chance(700),
         };
         if is_lasting || dice.chance(920) {
             return scenario;
@@ -151,6 +154,7 @@ impl Scenario {
             regions: None,
             has_upgrade: false,
             past: None,
+            has_exclusive_stores: false,
         }
     }
 

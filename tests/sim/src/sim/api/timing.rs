@@ -19,10 +19,10 @@ use crate::sim::times::Times;
 impl Times {
     /// The times of a new cluster with the nodes, links and disks of `scenario`.
     pub(super) fn of_new_cluster(scenario: &Scenario) -> Checked<&'static Self> {
-        static TIMES: Cache<(usize, Delays, Option<usize>), Times> = Cache::new();
-        let Scenario { seats, delays, regions, .. } = *scenario;
-        TIMES.get((seats, delays, regions), || {
-            let scenario = Scenario { delays, regions, ..Scenario::quiet(seats) };
+        static TIMES: Cache<(usize, Delays, Option<usize>, bool), Times> = Cache::new();
+        let Scenario { seats, delays, regions, has_exclusive_stores, .. } = *scenario;
+        TIMES.get((seats, delays, regions, has_exclusive_stores), || {
+            let scenario = Scenario { delays, regions, has_exclusive_stores, ..Scenario::quiet(seats) };
             Ok(simulate(scenario, 0, None, false, Run::time_new_cluster)?.0)
         })
     }

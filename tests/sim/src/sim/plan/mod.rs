@@ -201,6 +201,11 @@ impl Plan {
         self.seed.is_multiple_of(5) && !self.double_seat
     }
 
+    /// Whether the stores are locked, as those of native nodes are. Nobody can take such a store over.
+    pub fn has_exclusive_stores(&self) -> bool {
+        self.take_over == 0 && Dice::new(self.seed.rotate_left(48)).chance(700)
+    }
+
     /// Some seeds spread the hosts over two regions, so that a minority is distant, and some over three.
     pub fn regions(&self) -> usize {
         Dice::new(!self.seed).one_of([1, 1, 1, 1, 1, 1, 2, 3])

@@ -359,8 +359,11 @@ impl World {
             settings,
             entropy: self.dice.of(Stream::Host(host)).bytes(),
         };
-        let node = Replica::with_rules(setup, loaded, self.rules)
+        let mut node = Replica::with_rules(setup, loaded, self.rules)
             .map_err(|e| format!("host {host} does not start: {e}"))?;
+        if self.plan.has_exclusive_stores() {
+            node.mark_exclusive();
+        }
         let at = &mut self.hosts[host];
         at.start += 1;
         at.node = Some(node);
