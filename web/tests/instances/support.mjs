@@ -30,8 +30,8 @@ export async function settings(count = 3) {
 }
 
 /** Runs `instance.mjs`. `ask` sends it a command, and resolves to its answer. */
-export function run(t, options, [program, ...flags] = RUNTIMES.Node, script = "instance.mjs") {
-  const env = { ...process.env, DENO_NO_UPDATE_CHECK: "1", OPTIONS: JSON.stringify(options) };
+export function run(t, options, [program, ...flags] = RUNTIMES.Node, script = "instance.mjs", variables = {}) {
+  const env = { ...process.env, DENO_NO_UPDATE_CHECK: "1", OPTIONS: JSON.stringify(options), ...variables };
   const child = spawn(program, [...flags, path(script)], { env, stdio: ["pipe", "pipe", "inherit"] });
   const exited = once(child, "exit");
   t.after(() => child.kill("SIGKILL"));

@@ -231,6 +231,7 @@ fn long() -> Vec<Part> {
         python("long/tooz", || integrations::tooz(&nextest::program())),
         python("long/patroni", || integrations::patroni(&nextest::program())).needs(&[Tools(&[POSTGRES])]),
         python("long/patroni-etcd", integrations::patroni_on_etcd).needs(&[Tools(&[POSTGRES])]),
+        npm("long/rolling-restarts", node::rolling_restarts),
         npm("long/workerd", || Subset::Workerd.run(Tier::Long)),
         browsers("long/tabs", || Subset::Tabs.run(Tier::Long)),
         browsers("long/devices", || Subset::Devices.run(Tier::Long))

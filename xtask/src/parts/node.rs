@@ -12,6 +12,12 @@ pub(super) fn test() -> Result<(), String> {
     known_failures::run(&mut tests(&files(root())?)?, known_failures::in_tap, &[])
 }
 
+/// The rolling restarts under stalled disks, of which CI runs a sample.
+pub(super) fn rolling_restarts() -> Result<(), String> {
+    let mut node = tests(&[root().join("web/tests/instances/rolling.test.mjs")])?;
+    known_failures::run(node.env("PAXOSKV_TEST_RESTARTS", "30"), known_failures::in_tap, &[])
+}
+
 /// The command that runs test files in a network namespace. It prints TAP.
 pub(super) fn tests(files: &[PathBuf]) -> Result<Command, String> {
     // Node names a file whose process does not exit in time, but still waits for the children of that process.
