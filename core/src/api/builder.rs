@@ -2,6 +2,7 @@
 
 use std::future::Future;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::Cluster;
 use crate::driver::{Driver, Published, survey};
@@ -35,6 +36,7 @@ struct Plan {
     seat: Option<u8>,
     entropy: Option<[u8; 32]>,
     settings: Settings,
+    default_timeout: Option<Duration>,
     quota: Option<u64>,
     dial: Vec<String>,
     survey: Option<survey::Start>,
@@ -74,6 +76,7 @@ impl Cluster {
             seat: None,
             entropy: None,
             settings: Settings::default(),
+            default_timeout: None,
             quota: None,
             dial: Vec::new(),
             survey: None,
@@ -159,6 +162,24 @@ impl<S, T, C> Builder<S, T, C> {
         self
     }
 
+    /// Sets a timeout for every call that names none. Without this, such calls wait indefinitely for a quorum.
+    ///
+    /// It covers the whole call, and so all of a listing or a backup. A call's own `timeout` replaces it, and
+    /// [`Duration::MAX`] there means no timeout. [`build`](Self::build) refuses zero.
+    ///
+    /// It does not apply to calls that wait for others:
+    ///
+    /// * Awaiting a [lock](Cluster::lock), a [campaign](crate::recipes::Election::campaign), a
+    ///   [barrier](Cluster::barrier) or [`register_key`](Cluster::register_key). It does apply to `try_now` and `steal`.
+    /// * Watches, streams of messages, [`Get::wait`](crate::Get::wait) and [`monitor`](Cluster::monitor). It does apply
+    ///   to the first listing of [`watch_map`](Cluster::watch_map).
+    ///
+    /// Nor does it limit background work, such as renewals and the release of a dropped guard.
+    pub fn default_timeout(mut self, timeout: Duration) -> Self {
+        self.plan.default_timeout = Some(timeout);
+        self
+    }
+
     /// Limits the size of the seat's store, in bytes. The default is the [storage's](Storage::default_quota).
     /// The storage's [capacity](Storage::max_quota) caps it. [`build`](Self::build) refuses less than 4,000.
     ///
@@ -197,6 +218,11 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         let entropy = plan.entropy.ok_or_else(|| Error::invalid("missing entropy: set 32 random bytes"))?;
         let (cluster_size, seat) = plan.place()?;
         plan.settings.check_bounds().map_err(Error::invalid)?;
+        if plan.default_timeout == Some(Duration::ZERO) {
+            return Err(Error::invalid(
+                "a default_timeout of zero would fail every call: raise it, or omit it",
+            ));
+        }
         let quota = plan.quota;
         if let Some(bytes) = quota.filter(|bytes| *bytes == 0 || seat.is_some() && *bytes < MIN_QUOTA) {
             return Err(Error::invalid(format!(
@@ -210,8 +236,14 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         published.set_clocks(Moment { steady: timer.now(), unix: timer.unix() });
         let name = plan.cluster.clone().unwrap_or_default();
         let settings = plan.settings;
-        let (cluster, commands) =
-            Cluster::new(name, settings.clone(), random, seat.is_some(), published.clone());
+        let (cluster, commands) = Cluster::new(
+            name,
+            settings.clone(),
+            plan.default_timeout,
+            random,
+            seat.is_some(),
+            published.clone(),
+        );
         let setup = Setup { cluster: plan.cluster, cluster_size, seat, settings, entropy };
         let (dial, is_spare) = (plan.dial, plan.spare);
         let survey = plan.survey.filter(|_| is_spare || seat.is_none()).map(|start| start(&setup, &dial));

@@ -42,10 +42,20 @@ pub(crate) async fn all<F: Future<Output = Result<(), Error>> + Unpin>(
 pub(crate) enum Limit {
     /// No timeout.
     None,
+    /// The node's default timeout, because the call names none.
+    Default(Duration),
     /// A timeout, measured from the start of the call.
     Within(Duration),
     /// The deadline of the enclosing call.
     Until(Deadline),
+}
+
+/// Who makes calls through a handle.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum User {
+    Application,
+    /// The steps of a call, or background work. The default timeout does not apply.
+    Library,
 }
 
 /// The options common to all calls, before the call starts.
@@ -57,24 +67,34 @@ pub(crate) struct Caller {
 
 impl Caller {
     pub(crate) fn new(cluster: &Cluster) -> Self {
-        Self { cluster: cluster.clone(), limit: Limit::None }
+        let timeout = cluster.shared.default_timeout.filter(|_| cluster.user == User::Application);
+        Self { cluster: cluster.clone(), limit: timeout.map_or(Limit::None, Limit::Default) }
     }
 
-    /// Starts the call, fixing its deadline.
+    /// Exempts a call that waits for others, such as a lock request or a watch, from the default timeout.
+    pub(crate) fn waiting(self) -> Self {
+        let limit = if let Limit::Default(_) = self.limit { Limit::None } else { self.limit };
+        Self { limit, ..self }
+    }
+
+    /// Starts the call, fixing its deadline. Its steps and the work that it leaves running have no default timeout.
     pub(crate) fn begin(self) -> Call {
         let due = match self.limit {
             Limit::None => Deadline::NEVER,
-            Limit::Within(timeout) => Deadline::after(self.cluster.shared.published.now(), timeout),
+            Limit::Default(timeout) | Limit::Within(timeout) => {
+                Deadline::after(self.cluster.shared.published.now(), timeout)
+            }
             Limit::Until(due) => due,
         };
-        Call { cluster: self.cluster, due }
+        Call { cluster: Cluster { user: User::Library, ..self.cluster }, due }
     }
 }
 
 /// Defines a builder's `timeout` method.
 macro_rules! timeout_method {
     ($($field:ident).+) => {
-        /// Sets a timeout for the whole call, including all its steps. By default there is none.
+        /// Sets a timeout for the whole call, including all its steps, in place of any
+        /// [default timeout](crate::Builder::default_timeout).
         ///
         /// It is measured by the node's timer from when the call is first polled.
         /// [`Duration::MAX`](std::time::Duration::MAX) means no timeout.

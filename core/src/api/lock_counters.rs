@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::TryStreamExt;
 use futures::channel::oneshot;
 
-use super::call::{BoxFuture, Call, all};
+use super::call::{BoxFuture, Call, User, all};
 use super::{Cluster, Listed, Shared};
 use crate::driver::{AfterEpoch, Command, Deadline};
 use crate::rules::Rules;
@@ -38,7 +38,7 @@ async fn run(shared: Weak<Shared>, epoch: Epoch) {
         pause.await.ok();
         let Some(shared) = shared.upgrade() else { return };
         let due = Deadline::after(shared.published.now(), MAX_PASS);
-        let call = Call { cluster: Cluster { shared, warn: None }, due };
+        let call = Call { cluster: Cluster { shared, warn: None, user: User::Library }, due };
         let Ok(status) = call.cluster.status().await else { return };
         let is_seated = status.seats.iter().any(|seat| seat.state == SeatState::Own);
         let is_lowest =

@@ -37,6 +37,7 @@ use std::fmt;
 use std::future::poll_fn;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use futures::channel::{mpsc, oneshot};
 
@@ -56,7 +57,7 @@ pub(crate) use argument::sealed::{EncodeKey, EncodeValue};
 pub use argument::{IntoKey, IntoValue};
 pub use bucket::{BucketKind, CreateBucket, DropBucket};
 pub use builder::{Builder, NoTimer};
-use call::{Caller, Target};
+use call::{Caller, Target, User};
 pub use found::{Chosen, Found, State};
 pub use keys::erase::Erase;
 pub use keys::erase_prefix::{ErasePrefix, EraseReport, Erasure};
@@ -112,8 +113,9 @@ pub use with_quorum::{Watched, WithQuorum};
 ///
 /// # Timeouts and cancellation
 ///
-/// There is no default timeout: without a quorum, a call waits indefinitely, and a native node logs a warning after
-/// 10 s. A timeout covers all steps of the call.
+/// Without a quorum, a call waits indefinitely, unless it has a timeout or the node has a
+/// [default timeout](Builder::default_timeout). A native node logs a warning after 10 s. A timeout covers all steps of
+/// the call.
 ///
 /// Dropping a call's future cancels it. A write that timed out or was cancelled **may still take effect**. See
 /// [`Effect::Unknown`](crate::Effect::Unknown) for what is safe to retry. Streams are cancel-safe: dropping the future
@@ -163,6 +165,7 @@ pub struct Cluster {
     shared: Arc<Shared>,
     /// Receives the warnings of fallbacks, instead of the log.
     warn: Option<fn(&str)>,
+    user: User,
 }
 
 pub(crate) struct Shared {
@@ -176,6 +179,7 @@ pub(crate) struct Shared {
     watches: watch::shared::SharedWatches,
     combiner: keys::combine::Combiner,
     settings: Settings,
+    default_timeout: Option<Duration>,
     published: Arc<Published>,
     own_session: OwnSession,
     opened: session::renewal::Opened,
@@ -199,6 +203,7 @@ impl Cluster {
     fn new(
         name: String,
         settings: Settings,
+        default_timeout: Option<Duration>,
         mut random: Random,
         has_seat: bool,
         published: Arc<Published>,
@@ -216,6 +221,7 @@ impl Cluster {
             watches: watch::shared::SharedWatches::default(),
             combiner: keys::combine::Combiner::default(),
             settings,
+            default_timeout,
             published,
             own_session: OwnSession::default(),
             opened: session::renewal::Opened::default(),
@@ -228,7 +234,7 @@ impl Cluster {
             #[cfg(feature = "admission")]
             admission: admission::Host::new(),
         };
-        (Self { shared: Arc::new(shared), warn: None }, inbox)
+        (Self { shared: Arc::new(shared), warn: None, user: User::Application }, inbox)
     }
 
     /// Returns the cluster name that this node was built with, which is empty after [`Builder::any_cluster`].
@@ -302,7 +308,7 @@ impl Cluster {
 
     /// Waits until a session of any node has ended. The keys that were attached to it are then vacant.
     pub fn monitor(&self, session: SessionId) -> Monitor {
-        Monitor { caller: self.caller(), session }
+        Monitor { caller: self.caller().waiting(), session }
     }
 
     /// Watches a key, yielding its current state and then its changes.
@@ -341,7 +347,7 @@ impl Cluster {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn watch(&self, key: impl IntoKey) -> Watch {
-        Watch::new(self.caller(), Target::new(key.into_key()))
+        Watch::new(self.caller().waiting(), Target::new(key.into_key()))
     }
 
     /// Watches the string keys that start with `prefix`, or every key in the bucket if it is empty.
@@ -351,7 +357,7 @@ impl Cluster {
     /// store and never goes backwards. [`watch_map`](Self::watch_map) keeps such a map. To keep your own for a later
     /// stream, see [`WatchPrefix::resume`].
     pub fn watch_prefix(&self, prefix: &str) -> WatchPrefix {
-        WatchPrefix::new(self.caller(), prefix)
+        WatchPrefix::new(self.caller().waiting(), prefix)
     }
 
     /// Lists the string keys that start with `prefix`, or every key in the bucket if it is empty.
@@ -467,6 +473,12 @@ impl Cluster {
         // Both fail only if the driver has already stopped.
         self.shared.send(Command::Leave { done }).ok();
         left.await.ok();
+    }
+
+    /// Not part of the API: returns a handle for a host's own calls, to which the default timeout does not apply.
+    #[doc(hidden)]
+    pub fn without_default_timeout(&self) -> Self {
+        Self { user: User::Library, ..self.clone() }
     }
 
     /// Runs code that logs outside the driver, so that its lines name this node too.

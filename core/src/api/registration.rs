@@ -36,7 +36,7 @@ impl Cluster {
     /// The errors of [`put`](Self::put), and [`Error::InvalidArgument`] if the key has a permanent value.
     pub fn register_key(&self, key: impl IntoKey, value: impl IntoValue) -> RegisterKey {
         RegisterKey {
-            caller: self.caller(),
+            caller: self.caller().waiting(),
             target: Target::new(key.into_key()),
             value: value.into_value(),
             ttl: None,

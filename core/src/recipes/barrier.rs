@@ -92,7 +92,7 @@ impl Barrier {
     /// # Errors
     /// [`Error::InvalidArgument`] if the number of parties is not from 1 to 4,096, or the expiry is too short.
     pub fn wait(&self) -> BarrierWait {
-        BarrierWait { caller: self.cluster.caller(), barrier: self.clone() }
+        BarrierWait { caller: self.cluster.caller().waiting(), barrier: self.clone() }
     }
 }
 

@@ -196,7 +196,8 @@ impl Campaign {
 impl IntoFuture for Campaign {
     type Output = Result<Leadership, Error>;
     type IntoFuture = BoxFuture<Leadership>;
-    fn into_future(self) -> Self::IntoFuture {
+    fn into_future(mut self) -> Self::IntoFuture {
+        self.caller = self.caller.waiting();
         self.boxed(Otherwise::Wait)
     }
 }

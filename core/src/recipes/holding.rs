@@ -148,7 +148,8 @@ macro_rules! holding {
 
             #[doc = concat!("Releases ", $what, ", and waits until the cluster has chosen the release.")]
             ///
-            /// This waits indefinitely for a quorum. Dropping the value releases it in the background instead.
+            /// This waits for a quorum, up to any [default timeout](crate::Builder::default_timeout). After that, or if
+            /// the value is dropped, the release continues in the background.
             ///
             /// # Errors
             /// [`Error::Closed`](crate::Error::Closed) if the node has left.

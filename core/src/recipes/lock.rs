@@ -236,7 +236,8 @@ fn granted(holding: Option<Holding>) -> Result<LockGuard, Error> {
 impl IntoFuture for Lock {
     type Output = Result<LockGuard, Error>;
     type IntoFuture = BoxFuture<LockGuard>;
-    fn into_future(self) -> Self::IntoFuture {
+    fn into_future(mut self) -> Self::IntoFuture {
+        self.caller = self.caller.waiting();
         let lock = self.run(Otherwise::Wait);
         Box::pin(async move { granted(lock.await?) })
     }

@@ -32,6 +32,7 @@ mod ws;
 use std::net::SocketAddr;
 #[cfg(any(feature = "_ws", feature = "disk"))]
 use std::path::PathBuf;
+use std::time::Duration;
 
 #[cfg(feature = "_ws")]
 use axum::Router;
@@ -100,6 +101,7 @@ pub fn native(cluster: impl Into<String>) -> NativeBuilder {
         swarm: None,
         settings: Settings::default(),
         has_settings: false,
+        default_timeout: None,
         #[cfg(feature = "_ws")]
         routes: Router::new(),
         #[cfg(feature = "_http")]
@@ -161,6 +163,7 @@ pub struct NativeBuilder {
     settings: Settings,
     /// Whether the application has chosen them.
     has_settings: bool,
+    default_timeout: Option<Duration>,
     #[cfg(feature = "_ws")]
     routes: Router,
     #[cfg(feature = "_http")]
@@ -279,6 +282,13 @@ impl NativeBuilder {
     /// process, needs many descriptors too.
     pub fn max_open_files(mut self, files: usize) -> Self {
         self.max_open_files = files;
+        self
+    }
+
+    /// Sets a timeout for every call that names none, except waits for locks and watches. See
+    /// [`Builder::default_timeout`](crate::Builder::default_timeout). The HTTP API keeps its own timeouts.
+    pub fn default_timeout(mut self, timeout: Duration) -> Self {
+        self.default_timeout = Some(timeout);
         self
     }
 

@@ -125,13 +125,13 @@ impl NativeNode {
         let is_full = kept.full_flag();
         let (loader, kept) = Loader::new(kept);
         let (cluster, driver) = builder.storage(kept).build()?;
-        let monitors = seat.map(|_| monitor_seat(&cluster, certificate_problems, is_full, folder.as_deref()));
+        let handle = cluster.without_default_timeout();
+        let monitors = seat.map(|_| monitor_seat(&handle, certificate_problems, is_full, folder.as_deref()));
         #[cfg(feature = "_ws")]
-        let (doors, server, router) = server.serve(&cluster);
+        let (doors, server, router) = server.serve(&handle);
         #[cfg(not(feature = "_ws"))]
         let server = None;
         let resources = Resources { server, multiaddrs: listeners, folder: folder.clone() };
-        let handle = cluster.clone();
         let end = spawn_until_freed(loader.drive(Box::pin(driver)), async move {
             drop(monitors);
             resources.free(&handle).await;

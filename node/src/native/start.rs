@@ -62,6 +62,9 @@ impl NativeBuilder {
             warn_if_unsafe(quota, &kept);
             builder = builder.quota(quota);
         }
+        if let Some(timeout) = self.default_timeout {
+            builder = builder.default_timeout(timeout);
+        }
         if self.spare {
             builder = builder.spare();
         }

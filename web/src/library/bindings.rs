@@ -7,6 +7,7 @@ use std::cell::{Cell, OnceCell};
 use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::Poll;
+use std::time::Duration;
 
 use futures::future::LocalBoxFuture;
 use futures::task::AtomicWaker;
@@ -23,8 +24,15 @@ use crate::setup::{self, Setup};
 #[derive(Default)]
 pub(super) struct Observer {
     pub(super) cluster: OnceCell<Cluster>,
+    default_timeout: Option<Duration>,
     is_paused: Cell<bool>,
     driver: AtomicWaker,
+}
+
+impl Observer {
+    pub(super) fn new(default_timeout: Option<Duration>) -> Self {
+        Self { default_timeout, ..Self::default() }
+    }
 }
 
 /// Stands in for the npm package's WebAssembly module.
@@ -44,7 +52,10 @@ impl PaxosKvBindings {
     ) -> Call {
         let setup = Setup(setup);
         let observer = setup.number("seat").is_none().then(|| Rc::clone(&self.0));
-        let builder = setup.builder(name, entropy).settings(setup.settings());
+        let mut builder = setup.builder(name, entropy).settings(setup.settings());
+        if let Some(timeout) = observer.as_ref().and_then(|observer| observer.default_timeout) {
+            builder = builder.default_timeout(timeout);
+        }
         let builder = builder.storage(Log::new(disk)).transport(Maybe(links.map(Tabs::new))).timer(clock);
         Call::new(async move {
             let (cluster, driver) = builder.build()?;
@@ -53,7 +64,7 @@ impl PaxosKvBindings {
                 observer.cluster.set(cluster.clone()).ok();
                 driver = pausable(observer, driver);
             }
-            Ok::<_, Error>(PaxosKvNode { cluster, driver: Some(driver) })
+            Ok::<_, Error>(PaxosKvNode { cluster: cluster.without_default_timeout(), driver: Some(driver) })
         })
     }
 

@@ -28,6 +28,7 @@ pub fn tabs(name: impl Into<String>) -> TabsBuilder {
         max_key: None,
         max_value: None,
         quota: None,
+        default_timeout: None,
         timeout: Duration::MAX,
     }
 }
@@ -45,6 +46,7 @@ pub struct TabsBuilder {
     max_key: Option<usize>,
     max_value: Option<usize>,
     quota: Option<u64>,
+    default_timeout: Option<Duration>,
     timeout: Duration,
 }
 
@@ -91,6 +93,12 @@ impl TabsBuilder {
         Self { quota: Some(bytes), ..self }
     }
 
+    /// Sets a timeout for every call that names none, except waits for locks and watches. See
+    /// [`Builder::default_timeout`](paxoskv_core::Builder::default_timeout).
+    pub fn default_timeout(self, timeout: Duration) -> Self {
+        Self { default_timeout: Some(timeout), ..self }
+    }
+
     /// Limits how long [`start`](Self::start) takes. By default there is no limit.
     pub fn timeout(self, timeout: Duration) -> Self {
         Self { timeout, ..self }
@@ -106,7 +114,7 @@ impl TabsBuilder {
     /// * [`Error::Timeout`] if the [timeout](Self::timeout) elapses.
     pub async fn start(self) -> Result<TabNode, Error> {
         self.check()?;
-        let observer = Rc::<Observer>::default();
+        let observer = Rc::new(Observer::new(self.default_timeout));
         let tab = script::new_tab(PaxosKvBindings(Rc::clone(&observer)).into(), &self.name, &self.options())
             .map_err(|thrown| script::to_error(&thrown))?;
         let (mut joining, timer) = (CancelOnDrop(Some(tab.clone())), BrowserTimer::new());
@@ -130,6 +138,11 @@ impl TabsBuilder {
         let silences = Duration::from_secs(1)..=Duration::from_hours(12);
         if self.session_silence.is_some_and(|time| !silences.contains(&time)) {
             return Err(Error::invalid("session_silence must be from 1 second to 12 hours"));
+        }
+        if self.default_timeout == Some(Duration::ZERO) {
+            return Err(Error::invalid(
+                "a default_timeout of zero would fail every call: raise it, or omit it",
+            ));
         }
         Ok(())
     }

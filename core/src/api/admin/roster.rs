@@ -146,7 +146,7 @@ impl ChangeSeats {
 
     async fn run(mut self) -> Result<(), Error> {
         let limit = match self.caller.limit {
-            Limit::Within(timeout) if timeout < Duration::MAX => timeout / 2,
+            Limit::Default(timeout) | Limit::Within(timeout) if timeout < Duration::MAX => timeout / 2,
             _ => DEFAULT_WAIT,
         };
         let call: Call = self.caller.begin();

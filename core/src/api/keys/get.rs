@@ -36,10 +36,9 @@ impl Get {
         self
     }
 
-    /// If the key is vacant, waits until it has a value.
-    pub fn wait(mut self) -> Self {
-        self.wait = true;
-        self
+    /// If the key is vacant, waits until it has a value. The node's default timeout does not apply.
+    pub fn wait(self) -> Self {
+        Self { caller: self.caller.waiting(), wait: true, ..self }
     }
 
     /// The fast path for a cached permanent value, which skips setting up a call.

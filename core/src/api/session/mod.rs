@@ -307,8 +307,8 @@ impl Session {
 
     /// Ends the session, and waits until the cluster has chosen that end. Its keys are then vacant.
     ///
-    /// This waits indefinitely for a quorum. Dropping a session from [`Cluster::open_session`] ends it in the
-    /// background instead.
+    /// This waits for a quorum, up to any [default timeout](crate::Builder::default_timeout). After that, or if it is
+    /// dropped, a session from [`Cluster::open_session`] ends in the background instead.
     ///
     /// # Errors
     /// [`Error::Closed`] if the node has left.
@@ -317,7 +317,9 @@ impl Session {
     }
 
     fn close_boxed(self) -> BoxFuture<()> {
-        Box::pin(self.close_until(Deadline::NEVER))
+        let timeout = self.cluster.shared.default_timeout;
+        let due = timeout.map_or(Deadline::NEVER, |timeout| Deadline::after(self.cluster.now(), timeout));
+        Box::pin(self.close_until(due))
     }
 
     /// Ends the session within another call's deadline.

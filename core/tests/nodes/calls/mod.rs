@@ -4,6 +4,7 @@ mod aftermath;
 mod arguments;
 mod cancellation;
 mod cluster;
+mod default_timeout;
 mod fairness;
 #[cfg(not(target_family = "wasm"))]
 mod handles;

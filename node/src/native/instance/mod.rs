@@ -101,6 +101,7 @@ impl NativeBuilder {
             max_open_files: self.max_open_files,
             links: self.links.clone(),
             settings: self.settings.clone(),
+            default_timeout: self.default_timeout.filter(|_| address.is_none()),
             #[cfg(feature = "_http")]
             http: self.http,
             ..native(self.cluster.clone().unwrap_or_default()).join_nobody()
