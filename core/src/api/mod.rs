@@ -10,7 +10,8 @@
 //! `builder` constructs a node. `call` has what all calls share: deadlines, cancellation and requests to the driver.
 //! `argument` and `owned` convert their arguments, `found` has the results of reads, and `ambiguous_keys` warns about
 //! keys that another language would encode differently. `admission` lets the host refuse writes. `registration` keeps a
-//! key registered, in a `background` task. `lock_counters` erases what idle locks have left.
+//! key registered, in a `background` task. `lock_counters` erases what idle locks have left. `drain` lets
+//! holders stop before the node leaves.
 
 mod admin;
 #[cfg(feature = "admission")]
@@ -21,6 +22,7 @@ mod background;
 mod bucket;
 mod builder;
 pub(crate) mod call;
+mod drain;
 mod fallback;
 mod found;
 mod keys;
@@ -58,6 +60,7 @@ pub use argument::{IntoKey, IntoValue};
 pub use bucket::{BucketKind, CreateBucket, DropBucket};
 pub use builder::{Builder, NoTimer};
 use call::{Caller, Target, User};
+pub(crate) use drain::Claim;
 pub use found::{Chosen, Found, State};
 pub use keys::erase::Erase;
 pub use keys::erase_prefix::{ErasePrefix, EraseReport, Erasure};
@@ -99,6 +102,7 @@ pub use with_quorum::{Watched, WithQuorum};
 /// | Follow changes | [`watch`](Self::watch), [`watch_prefix`](Self::watch_prefix), [`watch_map`](Self::watch_map) |
 /// | Lock or elect | [`lock`](Self::lock), [`election`](Self::election), [`register`](Self::register) |
 /// | Tie keys to a node's lifetime | [`register_key`](Self::register_key), [`session`](Self::session) |
+/// | Shut down | [`drain`](Self::drain), [`leave`](Self::leave) |
 /// | Operate the cluster | [`status`](Self::status), [`resize`](Self::resize), [`backup`](Self::backup) |
 ///
 /// # Calls
@@ -186,6 +190,7 @@ pub(crate) struct Shared {
     order: session::Order,
     recent: session::Recent,
     releases: session::Releases,
+    claims: drain::Claims,
     known: Known,
     key_warnings: KeyWarnings,
     logged: fallback::Logged,
@@ -228,6 +233,7 @@ impl Cluster {
             order: session::Order::default(),
             recent: session::Recent::default(),
             releases: session::Releases::default(),
+            claims: drain::Claims::default(),
             known: Known::default(),
             key_warnings: KeyWarnings::default(),
             logged: fallback::Logged::default(),
@@ -454,6 +460,8 @@ impl Cluster {
     /// Shuts the node down cleanly: notifies its peers, waits until pending writes are durable, and stops the driver.
     ///
     /// This ends the node's sessions, and so releases its locks. Later calls on any handle fail with [`Error::Closed`].
+    /// If a guard is still held, its work can overlap the next holder's, so the node logs a warning. Use
+    /// [`drain`](Self::drain) to let holders stop first.
     ///
     /// What has a TTL outlasts the node, unless its guard or session was dropped before. The node waits up to two
     /// seconds for such releases.
@@ -461,6 +469,7 @@ impl Cluster {
     /// It does not wait for a stalled disk: the driver then fails with [`Error::Storage`].
     // See `docs/operations/monitoring.md`.
     pub async fn leave(&self) {
+        self.warn_if_holding();
         self.shared.releases.finish(self).await;
         self.leave_now().await;
     }

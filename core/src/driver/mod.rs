@@ -51,7 +51,7 @@ use crate::types::Error;
 const CYCLE: usize = 512;
 
 /// False if logs are compiled out, as in the npm package. Code that only serves them is then not linked.
-const HAS_LOGS: bool = !matches!(STATIC_MAX_LEVEL, LevelFilter::OFF);
+pub(crate) const HAS_LOGS: bool = !matches!(STATIC_MAX_LEVEL, LevelFilter::OFF);
 
 pub(crate) struct Driver<S, T, C> {
     pub(crate) setup: Setup,

@@ -30,6 +30,8 @@ pub(crate) enum Topic {
     Status,
     /// Whether the node was refused.
     Refusal,
+    /// Whether the node is draining, and whether its holders have stopped. The handles keep that state.
+    Drain,
     /// The node's session with this number.
     Session(u64),
 }
@@ -239,6 +241,10 @@ impl Published {
     /// Has a session's waiters check its state again.
     pub(crate) fn notify_session(&self, n: u64) {
         self.change(Some(Topic::Session(n)), |_| {});
+    }
+
+    pub(crate) fn notify_drain(&self) {
+        self.change(Some(Topic::Drain), |_| {});
     }
 
     pub(crate) fn forget_session(&self, n: u64) {

@@ -2,6 +2,7 @@
 
 use std::future::IntoFuture;
 
+use super::draining::unless_draining;
 use super::holding::{Holding, holding};
 use super::release::release;
 use super::taking::{Otherwise, request_key};
@@ -81,7 +82,7 @@ impl Election {
     ///
     /// # Errors
     /// [`Error::InvalidArgument`] if the value cannot be encoded as CBOR, or [`Error::TooLarge`] if it or the
-    /// election's name is too large.
+    /// election's name is too large. [`Error::Closed`] if the node is [draining](Cluster::drain).
     pub fn campaign(&self, value: impl IntoValue) -> Campaign {
         let (caller, name) = (self.cluster.caller(), self.name.clone());
         Campaign { caller, name, value: value.into_value(), tenure: Tenure::default() }
@@ -185,7 +186,9 @@ impl Campaign {
     fn boxed(self, otherwise: Otherwise) -> BoxFuture<Leadership> {
         // Only campaigns write this key, and their entries are never permanent.
         let permanent = || Error::invalid("cannot campaign: this election has a permanent leader");
-        Box::pin(async move { self.run(otherwise).await?.map(Leadership).ok_or_else(permanent) })
+        let (cluster, name) = (self.caller.cluster.clone(), self.name.clone());
+        let elected = unless_draining(cluster, name, Box::pin(self.run(otherwise)));
+        Box::pin(async move { elected.await?.map(Leadership).ok_or_else(permanent) })
     }
 
     pub(super) async fn run(self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {

@@ -3,12 +3,12 @@
 use std::future::IntoFuture;
 use std::sync::{Mutex, PoisonError};
 
-use futures::StreamExt;
 use futures::future::{Either, select};
+use futures::{FutureExt, StreamExt, stream};
 
 use super::tenure::Tenure;
 use crate::api::call::Call;
-use crate::api::{Chosen, Found, Messages, Put, Session};
+use crate::api::{Chosen, Claim, Found, Messages, Put, Session};
 use crate::driver::Deadline;
 use crate::types::{Effect, Error, Generation, Grant, Lease, Loss, SessionId, SessionState};
 
@@ -22,11 +22,13 @@ pub struct Holding {
     session: Session,
     grant: Grant,
     token: Generation,
+    /// Set once the application has this. It is dropped last, so that a drain ends only after the release has started.
+    claim: Option<Claim>,
 }
 
 impl Holding {
     pub(super) fn new(session: Session, grant: Grant, token: Generation) -> Self {
-        Self { session, grant, token }
+        Self { session, grant, token, claim: None }
     }
 
     /// Wraps a session for use in a custom recipe. The holding is lost as soon as the session is suspended or ends.
@@ -34,7 +36,15 @@ impl Holding {
     /// Returns `None` if the session is suspended or has ended, or if it has no TTL and was ever suspended: its end may
     /// then be under way. The [`token`](Self::token) is 0, so the recipe must provide its own fencing tokens.
     pub fn by(session: Session) -> Option<Self> {
-        session.grant().map(|grant| Self::new(session, grant, Generation(0)))
+        let (grant, claim, name) =
+            (session.grant()?, Claim::new(session.cluster()), session.id().to_string());
+        Some(Self::new(session, grant, Generation(0)).in_use(claim, name))
+    }
+
+    /// Makes a drain wait for this.
+    pub(super) fn in_use(self, claim: Claim, name: String) -> Self {
+        claim.start_use(name, self.session.grant_checker(self.grant));
+        Self { claim: Some(claim), ..self }
     }
 
     /// Marks it as handed to the caller.
@@ -75,9 +85,28 @@ impl Holding {
         self.session.until(move |state| grant.loss(state))
     }
 
-    /// Streams the messages sent to the session, until this is released or lost.
+    /// Returns `true` if this is lost, or its node is [draining](crate::Cluster::drain).
+    pub fn should_stop(&self) -> bool {
+        self.session.cluster().is_draining() || !self.is_held()
+    }
+
+    /// Waits until [`should_stop`](Self::should_stop) is `true`.
+    pub fn stopping(&self) -> impl Future<Output = ()> + use<> {
+        select(self.session.cluster().draining(), self.lost()).map(drop)
+    }
+
+    /// Streams the messages sent to the session, until this is released or [should stop](Self::should_stop).
     pub fn messages(&self) -> Messages {
-        Box::pin(self.session.messages().take_until(self.lost()))
+        let messages = self.session.messages();
+        // Unlike `take_until`, this drops the inner stream at the end, which leaves later requests to the next holder.
+        let until_stop =
+            stream::unfold((self.stopping(), messages), |(mut stopping, mut messages)| async move {
+                let Either::Right((message, _)) = select(&mut stopping, messages.next()).await else {
+                    return None;
+                };
+                Some((message?, (stopping, messages)))
+            });
+        Box::pin(until_stop.fuse())
     }
 
     /// Releases this, and waits until the cluster has chosen the release. Dropping releases it in the background.
@@ -85,6 +114,7 @@ impl Holding {
     /// # Errors
     /// [`Error::Closed`] if the node has left.
     pub async fn release(self) -> Result<(), Error> {
+        self.claim.iter().for_each(Claim::end_use);
         self.session.close().await
     }
 
@@ -141,7 +171,22 @@ macro_rules! holding {
                 self.0.lost().await
             }
 
+            #[doc = concat!("Returns `true` if ", $what, " is lost, or its node is draining.")]
+            ///
+            /// Check this between the steps of long work, and drop this value when it is `true`. A
+            /// [drain](crate::Cluster::drain) waits for that, so the current step can finish undisturbed.
+            pub fn should_stop(&self) -> bool {
+                self.0.should_stop()
+            }
+
+            /// Waits until [`should_stop`](Self::should_stop) is `true`.
+            pub async fn stopping(&self) {
+                self.0.stopping().await;
+            }
+
             #[doc = concat!("Streams the messages sent to the holder, until ", $what, " is released or lost.")]
+            ///
+            /// The stream also ends when the node [drains](crate::Cluster::drain).
             pub fn messages(&self) -> $crate::api::Messages {
                 self.0.messages()
             }
@@ -226,11 +271,11 @@ pub(super) async fn try_for(call: &Call, tenure: &Tenure, opened: &Opened, put: 
     if !crate::rules::Rules::of_thread().check_before_grant() {
         let chosen = put.await?;
         let Some(grant) = Grant::new(session.state()) else { return Ok(Try::Interrupted) };
-        return Ok(Try::Granted(Holding { session, grant, token: chosen.generation() }));
+        return Ok(Try::Granted(Holding::new(session, grant, chosen.generation())));
     }
     let Some(chosen) = put_unless_lost(&session, grant, put).await? else { return Ok(Try::Interrupted) };
     Ok(match verdict(grant, session.state(), chosen.won()) {
-        Verdict::Granted => Try::Granted(Holding { session, grant, token: chosen.generation() }),
+        Verdict::Granted => Try::Granted(Holding::new(session, grant, chosen.generation())),
         Verdict::Taken => Try::Taken(chosen.found().clone(), Some(session)),
         Verdict::Interrupted => Try::Interrupted,
     })

@@ -3,6 +3,7 @@
 use std::future::IntoFuture;
 use std::pin::pin;
 
+use super::draining::unless_draining;
 use super::holders::{list_holders, list_sharers};
 use super::holding::{Holding, holding};
 use super::release::release;
@@ -54,7 +55,7 @@ impl Cluster {
     ///
     /// # Errors
     /// When awaited, [`Error::InvalidArgument`] if the [`held_by`](Lock::held_by) value cannot be encoded as CBOR, or
-    /// [`Error::TooLarge`] if it or the name is too large.
+    /// [`Error::TooLarge`] if it or the name is too large. [`Error::Closed`] if the node is [draining](Self::drain).
     ///
     /// # Examples
     ///
@@ -159,7 +160,7 @@ impl Lock {
     /// # Errors
     /// The errors of [`Cluster::lock`].
     pub async fn try_now(self) -> Result<Option<LockGuard>, Error> {
-        Ok(self.run(Otherwise::GiveUp).await?.map(LockGuard))
+        Ok(self.run_for_guard(Otherwise::GiveUp).await?.map(LockGuard))
     }
 
     /// Takes the lock from its current holders by ending their sessions.
@@ -178,7 +179,7 @@ impl Lock {
     /// is also the error for a request within the holder's own [`LockGuard::session`], or within a holder's session
     /// that was opened over HTTP.
     pub async fn steal(self) -> Result<LockGuard, Error> {
-        granted(self.run(Otherwise::Steal).await?)
+        granted(self.run_for_guard(Otherwise::Steal).await?)
     }
 
     /// Releases the lock on behalf of `session`, from any node. Returns `false` if that session does not hold it.
@@ -195,6 +196,10 @@ impl Lock {
     /// The errors of [`Cluster::lock`].
     pub async fn release_for(self, session: SessionId, token: Option<Generation>) -> Result<bool, Error> {
         release(&self.caller.begin(), LOCKS, &self.name, session, token).await
+    }
+
+    fn run_for_guard(self, otherwise: Otherwise) -> BoxFuture<Option<Holding>> {
+        unless_draining(self.caller.cluster.clone(), self.name.clone(), self.run(otherwise))
     }
 
     /// Boxed to avoid duplicating the code in every caller.
@@ -238,7 +243,7 @@ impl IntoFuture for Lock {
     type IntoFuture = BoxFuture<LockGuard>;
     fn into_future(mut self) -> Self::IntoFuture {
         self.caller = self.caller.waiting();
-        let lock = self.run(Otherwise::Wait);
+        let lock = self.run_for_guard(Otherwise::Wait);
         Box::pin(async move { granted(lock.await?) })
     }
 }

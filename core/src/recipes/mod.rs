@@ -22,11 +22,17 @@
 //!
 //! Every wait accepts a timeout, which covers the whole wait. If the node's sessions are suspended during a wait,
 //! because it lost contact with a quorum, the wait restarts at the back of the queue.
+//!
+//! # Shutting down
+//!
+//! [`Cluster::leave`] releases claims at once, even if their holders are still working. [`Cluster::drain`] first asks
+//! the holders to [stop](LockGuard::should_stop), and waits for them.
 
 mod acquiring;
 mod barrier;
 #[doc(hidden)]
 pub mod delegated;
+mod draining;
 mod election;
 mod gate;
 mod holders;

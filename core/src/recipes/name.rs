@@ -1,5 +1,6 @@
 //! Unique names.
 
+use super::draining::unless_draining;
 use super::holding::{Holding, holding};
 use super::taking::{Otherwise, request_key};
 use super::tenure::{Tenure, tenure_methods};
@@ -55,9 +56,11 @@ impl Registering {
     }
 
     fn run(self) -> BoxFuture<Option<Holding>> {
-        Box::pin(async move {
+        let (cluster, name) = (self.caller.cluster.clone(), self.name.clone());
+        let request = Box::pin(async move {
             let call = self.caller.begin();
             request_key(call, self.tenure, "$name", self.name, self.value?, Otherwise::GiveUp).await
-        })
+        });
+        unless_draining(cluster, name, request)
     }
 }

@@ -72,6 +72,8 @@ pub enum Error {
     },
     /// The node has left the cluster, or its driver was dropped. Start a new node to continue. A write that was in
     /// progress may have taken effect.
+    ///
+    /// Requests for locks, leaderships and names fail with this as soon as the node [drains](crate::Cluster::drain).
     #[error("this node has left the cluster")]
     Closed,
     /// The store failed. The seat does not vote until a new node opens the store. A write that was in progress may have

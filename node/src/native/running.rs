@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
-#[cfg(feature = "disk")]
 use std::time::Duration;
 
 #[cfg(feature = "_ws")]
@@ -43,8 +42,8 @@ use crate::timer::TokioTimer;
 
 /// A handle to a node started with [`native`](crate::native).
 ///
-/// The node runs on the Tokio runtime, and keeps running when the handle is dropped. Call [`leave`](Self::leave) to
-/// stop it.
+/// The node runs on the Tokio runtime, and keeps running when the handle is dropped. Call [`drain`](Self::drain) or
+/// [`leave`](Self::leave) to stop it.
 #[derive(Clone, Debug)]
 pub struct NativeNode {
     cluster: Cluster,
@@ -202,7 +201,19 @@ impl NativeNode {
         }
     }
 
+    /// Lets the holders of this node's locks, leaderships and names stop, for up to `limit`, and then
+    /// [leaves](Self::leave). Call this on SIGTERM. See [`Cluster::drain`] for the steps.
+    ///
+    /// The node keeps its seat and serves HTTP until it leaves. The locks of HTTP clients have a TTL and outlast the
+    /// node, so it does not wait for them.
+    pub async fn drain(&self, limit: Duration) {
+        self.cluster.stop_holders(limit).await;
+        self.leave().await;
+    }
+
     /// Shuts the node down gracefully: makes pending writes durable, notifies its peers and stops.
+    ///
+    /// This releases locks even if their holders are still working. [`drain`](Self::drain) lets them stop first.
     ///
     /// HTTP requests in flight first get up to two seconds to complete. New ones are rejected. Then this does what
     /// [`Cluster::leave`] does. When it returns, the node's ports and its data directory are free.

@@ -1,5 +1,7 @@
 //! A tab that has joined.
 
+use std::time::Duration;
+
 use futures::StreamExt;
 use js_sys::Function;
 use paxoskv_core::{Cluster, Error, PendingWrite, Seat};
@@ -47,6 +49,13 @@ impl TabNode {
     /// Returns the seats that this tab holds now, in ascending order.
     pub fn seats(&self) -> Vec<Seat> {
         self.tab.seats().into_iter().filter_map(Seat::new).collect()
+    }
+
+    /// Lets the holders of this tab's locks, leaderships and names stop, for up to `limit`, and then
+    /// [leaves](Self::leave). See [`Cluster::drain`] for the steps. A page that closes cannot wait for this.
+    pub async fn drain(&self, limit: Duration) {
+        self.cluster.stop_holders(limit).await;
+        self.leave().await;
     }
 
     /// Releases this tab's locks, except those with a TTL, and waits until its seats are free for other tabs.

@@ -10,7 +10,7 @@ use futures::future::{Either, select};
 
 use super::renewal::{Purpose, Renewal};
 use super::role::{Closing, OnDrop, Role};
-use super::{Scope, Session};
+use super::{Scope, Session, narrowed};
 use crate::api::call::Call;
 use crate::driver::{Command, Deadline};
 use crate::rules::Rules;
@@ -69,6 +69,12 @@ impl Session {
         let state = self.state();
         Grant::new(state)
             .filter(|_| self.id.stand_in(self.recoveries(state.suspensions)) == Some(self.anchor))
+    }
+
+    /// Returns a function that checks whether a grant is still held, without this value.
+    pub(crate) fn grant_checker(&self, grant: Grant) -> impl Fn() -> bool + Send + use<> {
+        let (published, key, scopes) = (self.cluster.shared.published.clone(), self.key, self.scopes.clone());
+        move || grant.loss(narrowed(&scopes, published.session(key))).is_none()
     }
 
     /// Attaches entries to a stand-in if the session has been suspended, because its end can then win at any time.

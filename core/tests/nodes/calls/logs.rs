@@ -149,3 +149,33 @@ fn waiting_for_a_lock_or_a_change_is_not_reported() {
         assert_eq!(log.take(LONG_WAIT), [""; 0]);
     });
 }
+
+#[test]
+fn leaving_warns_only_about_guards_that_are_held() {
+    Log::during(|log| {
+        let mut world = World::new();
+        let seats = [1, 2, 3].map(|seat| world.seat(seat));
+        let [holding, finished, draining] =
+            [1, 2, 3].map(|n| world.named_observer(&format!("app {n}"), 10 + n));
+
+        let _held = ["a", "b"].map(|name| world.run(holding.lock(name)).unwrap());
+        world.run(async move { holding.leave().await });
+        let [line] = &log.take("leaving while")[..] else { panic!("expected one warning") };
+        assert!(line.contains("\"a\" and 1 more") && line.contains("call `drain`"), "{line}");
+
+        let [dropped, stolen, released] = ["c", "d", "e"].map(|name| world.run(finished.lock(name)).unwrap());
+        let _thief = world.run(seats[0].lock("d").steal()).unwrap();
+        drop(dropped);
+        world.run(async move {
+            stolen.lost().await;
+            // The release is still under way when the node leaves.
+            let _ = futures::join!(released.release(), finished.leave());
+        });
+        assert_eq!(log.take("leaving while"), [""; 0]);
+
+        let _stuck = world.run(draining.election("f").campaign(1)).unwrap();
+        world.run(async move { draining.drain(SECOND).await });
+        let [line] = &log.take("leaving while")[..] else { panic!("expected one warning") };
+        assert!(line.contains("\"f\",") && line.contains("more time"), "{line}");
+    });
+}

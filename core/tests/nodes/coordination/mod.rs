@@ -1,4 +1,5 @@
 //! Elections, barriers, names and messages. Locks have their own module.
 
+mod drain;
 mod messages;
 mod recipes;
