@@ -459,7 +459,7 @@ impl Node {
     #[wasm_bindgen(js_name = callLeader)]
     pub fn call_leader(&self, election: String, request: Vec<u8>, timeout: f64) -> Result<Call, Thrown> {
         let call = self.cluster.election(election).call(Value::from_cbor(request)?);
-        Ok(Call::new(call.timeout(duration(timeout))))
+        Ok(Call::new(call.timeout(duration(timeout)).without_mailbox()))
     }
 
     /// Streams the leader's value, starting with the current state.

@@ -9,12 +9,12 @@ use crate::driver::{Command, Task};
 use crate::types::Error;
 
 /// Dropping this stops the task.
-pub(super) struct Background {
+pub(crate) struct Background {
     _stop: oneshot::Sender<()>,
 }
 
 impl Background {
-    pub(super) fn spawn(cluster: &Cluster, task: Task) -> Result<Self, Error> {
+    pub(crate) fn spawn(cluster: &Cluster, task: Task) -> Result<Self, Error> {
         let (stop, stopped) = oneshot::channel();
         cluster.shared.send(Command::Spawn(Box::pin(select(stopped, task).map(drop))))?;
         Ok(Self { _stop: stop })
@@ -23,7 +23,7 @@ impl Background {
 
 impl Cluster {
     /// Fails if the node stops.
-    pub(super) async fn pause_before_retry(&self) -> Result<(), Error> {
+    pub(crate) async fn pause_before_retry(&self) -> Result<(), Error> {
         self.sleep_until(self.now().saturating_add(self.shared.settings.retry_after)).await
     }
 }

@@ -57,6 +57,7 @@ pub use admission::PendingWrite;
 use ambiguous_keys::KeyWarnings;
 pub(crate) use argument::sealed::{EncodeKey, EncodeValue};
 pub use argument::{IntoKey, IntoValue};
+pub(crate) use background::Background;
 pub use bucket::{BucketKind, CreateBucket, DropBucket};
 pub use builder::{Builder, NoTimer};
 use call::{Caller, Target, User};

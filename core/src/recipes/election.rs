@@ -1,15 +1,19 @@
 //! Elections.
 
-use std::future::IntoFuture;
+use std::future::{IntoFuture, ready};
 
 use super::draining::unless_draining;
 use super::holding::{Holding, holding};
+use super::mailbox::{self, Mailbox};
 use super::release::release;
 use super::taking::{Otherwise, request_key};
 use super::tenure::{Tenure, tenure_methods};
-use crate::api::call::{BoxFuture, Caller, due_method, timeout_method};
+use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method};
 use crate::api::{Cluster, Found, Get, IntoValue, Keys, SessionCall, Watch};
 use crate::types::{Error, Generation, SessionId, Value};
+
+/// The bucket of the leaders' entries.
+pub(super) const ELECTIONS: &str = "$election";
 
 holding! {
     /// The leadership of an election. Created by awaiting [`Election::campaign`].
@@ -70,7 +74,7 @@ impl Cluster {
     ///
     /// Each item has the election's name as its key, and the leader's value, fencing token and session.
     pub fn elections(&self) -> Keys {
-        self.keys("").library("$election")
+        self.keys("").library(ELECTIONS)
     }
 }
 
@@ -85,14 +89,14 @@ impl Election {
     /// election's name is too large. [`Error::Closed`] if the node is [draining](Cluster::drain).
     pub fn campaign(&self, value: impl IntoValue) -> Campaign {
         let (caller, name) = (self.cluster.caller(), self.name.clone());
-        Campaign { caller, name, value: value.into_value(), tenure: Tenure::default() }
+        Campaign { caller, name, value: value.into_value(), tenure: Tenure::default(), start: Campaign::run }
     }
 
     /// Resigns on behalf of `session`, as [`Lock::release_for`](super::Lock::release_for) releases a lock.
     pub fn resign_for(&self, session: SessionId, token: Option<Generation>) -> SessionCall<bool> {
         let name = self.name.clone();
         SessionCall::new(&self.cluster, move |call| async move {
-            release(&call, "$election", &name, session, token).await
+            release(&call, ELECTIONS, &name, session, token).await
         })
     }
 
@@ -100,7 +104,7 @@ impl Election {
     ///
     /// Resolves to `None` if there is no leader. Use [`Get::wait`] to wait for one.
     pub fn leader(&self) -> Get {
-        self.cluster.get(&self.name).library("$election")
+        self.cluster.get(&self.name).library(ELECTIONS)
     }
 
     /// Sends a request to the leader, first waiting for one if necessary. Resolves to the answer, whose generation is
@@ -142,7 +146,8 @@ impl Election {
     /// * [`Error::Timeout`] with [`Effect::Once`](crate::Effect::Once) if a leader that may have received the request
     ///   was lost.
     /// * [`Error::Refused`] if the leader received the request but will not answer, or if it campaigned with a
-    ///   [TTL](Campaign::ttl) or [within a session](Campaign::bound_to).
+    ///   [TTL](Campaign::ttl) or [within a session](Campaign::bound_to), and does not
+    ///   [accept calls](Campaign::accept_calls).
     /// * [`Error::Overloaded`] if too many requests are waiting for the leader.
     /// * [`Error::InvalidArgument`] or [`Error::TooLarge`] if the request cannot be encoded or is too large.
     pub fn call(&self, request: impl IntoValue) -> CallLeader {
@@ -153,7 +158,7 @@ impl Election {
     /// Watches the election, yielding the current leader and then each change, as [`Cluster::watch`] does. A vacant
     /// state means that there is no leader.
     pub fn observe(&self) -> Watch {
-        self.cluster.watch(&self.name).library("$election")
+        self.cluster.watch(&self.name).library(ELECTIONS)
     }
 }
 
@@ -164,12 +169,29 @@ pub struct Campaign {
     name: String,
     value: Result<Value, Error>,
     pub(super) tenure: Tenure,
+    /// A pointer, so that programs that open no mailbox, such as the browser build, do not link its code.
+    start: fn(Self, Otherwise) -> BoxFuture<Option<Holding>>,
 }
 
 impl Campaign {
     timeout_method!(caller);
     due_method!(caller);
     tenure_methods!();
+
+    /// Lets a leader with a [TTL](Self::ttl), or [within](Self::bound_to) a TTL session, receive [`Election::call`]
+    /// through [`Leadership::messages`]. A leader with neither option always can.
+    ///
+    /// A TTL session belongs to no node, so the leader also keeps an ordinary session for its requests, which
+    /// [`Cluster::elections`] lists under a name that starts with `paxoskv.serve/`. While it is disconnected, calls
+    /// wait. Rust and JavaScript members can call each other in this way.
+    ///
+    /// This marks the election permanently, with a key in the bucket `paxoskv.serve`. From then on, a call to a leader
+    /// that has a TTL but lacks this option waits for the next leader, instead of being refused.
+    ///
+    /// Within a session that has no TTL, the campaign fails with [`Error::InvalidArgument`].
+    pub fn accept_calls(self) -> Self {
+        Self { start: Self::run_with_mailbox, ..self }
+    }
 
     /// Becomes the leader ahead of other candidates, by ending the current leader's session.
     ///
@@ -187,12 +209,33 @@ impl Campaign {
         // Only campaigns write this key, and their entries are never permanent.
         let permanent = || Error::invalid("cannot campaign: this election has a permanent leader");
         let (cluster, name) = (self.caller.cluster.clone(), self.name.clone());
-        let elected = unless_draining(cluster, name, Box::pin(self.run(otherwise)));
+        let elected = unless_draining(cluster, name, (self.start)(self, otherwise));
         Box::pin(async move { elected.await?.map(Leadership).ok_or_else(permanent) })
     }
 
-    pub(super) async fn run(self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
-        request_key(self.caller.begin(), self.tenure, "$election", self.name, self.value?, otherwise).await
+    pub(super) fn run(self, otherwise: Otherwise) -> BoxFuture<Option<Holding>> {
+        Box::pin(async move {
+            request_key(self.caller.begin(), self.tenure, ELECTIONS, self.name, self.value?, otherwise).await
+        })
+    }
+
+    fn run_with_mailbox(self, otherwise: Otherwise) -> BoxFuture<Option<Holding>> {
+        Box::pin(async move {
+            if self.tenure.ttl_session()?.is_none() && self.tenure.ttl.is_none() {
+                let why = "a leader within a session cannot accept calls unless that has a TTL: give the session one, \
+                           or campaign without it";
+                return if self.tenure.within.is_some() {
+                    Err(Error::invalid(why))
+                } else {
+                    self.run(otherwise).await
+                };
+            }
+            let (call, name) = (self.caller.clone().begin(), self.name.clone());
+            mailbox::mark_served(&call, &name).await?;
+            let Some(leadership) = self.due(call.due).run(otherwise).await? else { return Ok(None) };
+            let mailbox = Mailbox::open(&name, &leadership)?;
+            Ok(Some(leadership.with_mailbox(mailbox)))
+        })
     }
 }
 
@@ -213,13 +256,22 @@ pub struct CallLeader {
     request: Result<Value, Error>,
 }
 
+/// Finds the session that receives the requests to a leader with a TTL, given the election's name and the leader's entry.
+type FindReceiver = fn(Call, String, Found) -> BoxFuture<Option<SessionId>>;
+
 impl CallLeader {
     timeout_method!(caller);
 
-    async fn run(self) -> Result<Found, Error> {
+    /// Not part of the API: never uses the mailbox of a leader with a TTL. JavaScript does that itself.
+    #[doc(hidden)]
+    pub fn without_mailbox(self) -> impl Future<Output = Result<Found, Error>> + Send {
+        Box::pin(self.run(|_, _, leader| Box::pin(ready(Ok(leader.owner())))))
+    }
+
+    async fn run(self, find_receiver: FindReceiver) -> Result<Found, Error> {
         let (request, call) = (self.request?, self.caller.begin());
         loop {
-            let leader = call.cluster.get(&self.name).library("$election").wait().due(call.due).await?;
+            let leader = call.cluster.get(&self.name).library(ELECTIONS).wait().due(call.due).await?;
             // Only campaigns write this key, and each has a session.
             let Some((leader, session)) = leader.and_then(|leader| Some((leader.clone(), leader.owner()?)))
             else {
@@ -231,7 +283,12 @@ impl CallLeader {
                     why: "a leader that shares its session cannot receive requests".into(),
                 });
             }
-            match call.cluster.call(session, request.clone()).due(call.due).await {
+            let receiver = match session.has_ttl() {
+                true => find_receiver(call.clone(), self.name.clone(), leader.clone()).await?,
+                false => Some(session),
+            };
+            let Some(receiver) = receiver else { continue };
+            match call.cluster.call(receiver, request.clone()).due(call.due).await {
                 // The leader's session ended before it received the request, so try the next leader.
                 Err(Error::LeaseEnded) => {}
                 answer => return answer.map(|answer| leader.with_answer(answer)),
@@ -244,6 +301,6 @@ impl IntoFuture for CallLeader {
     type Output = Result<Found, Error>;
     type IntoFuture = BoxFuture<Found>;
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.run())
+        Box::pin(self.run(mailbox::find))
     }
 }

@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use futures::future::{Either, select};
 use futures::{FutureExt, StreamExt, stream};
 
+use super::mailbox::Mailbox;
 use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Chosen, Claim, Found, Messages, Put, Session};
@@ -22,13 +23,15 @@ pub struct Holding {
     session: Session,
     grant: Grant,
     token: Generation,
+    /// Receives messages in place of a TTL session.
+    mailbox: Option<Mailbox>,
     /// Set once the application has this. It is dropped last, so that a drain ends only after the release has started.
     claim: Option<Claim>,
 }
 
 impl Holding {
     pub(super) fn new(session: Session, grant: Grant, token: Generation) -> Self {
-        Self { session, grant, token, claim: None }
+        Self { session, grant, token, mailbox: None, claim: None }
     }
 
     /// Wraps a session for use in a custom recipe. The holding is lost as soon as the session is suspended or ends.
@@ -51,6 +54,10 @@ impl Holding {
     pub(super) fn granted(mut self) -> Self {
         self.session.mark_known();
         self
+    }
+
+    pub(super) fn with_mailbox(self, mailbox: Mailbox) -> Self {
+        Self { mailbox: Some(mailbox), ..self }
     }
 
     pub(super) fn with_token(self, token: Generation) -> Self {
@@ -97,7 +104,7 @@ impl Holding {
 
     /// Streams the messages sent to the session, until this is released or [should stop](Self::should_stop).
     pub fn messages(&self) -> Messages {
-        let messages = self.session.messages();
+        let messages = self.mailbox.as_ref().map_or_else(|| self.session.messages(), Mailbox::messages);
         // Unlike `take_until`, this drops the inner stream at the end, which leaves later requests to the next holder.
         let until_stop =
             stream::unfold((self.stopping(), messages), |(mut stopping, mut messages)| async move {

@@ -41,6 +41,7 @@ mod intent;
 mod line;
 mod lock;
 mod loss_notice;
+mod mailbox;
 mod marked;
 mod name;
 mod release;

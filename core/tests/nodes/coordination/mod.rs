@@ -3,3 +3,4 @@
 mod drain;
 mod messages;
 mod recipes;
+mod ttl_leaders;

@@ -1,0 +1,121 @@
+//! Requests to a leader with a TTL, whose session belongs to no node and so cannot receive messages.
+//!
+//! Such a leader also wins a private election without a TTL, its *mailbox*, which is named after its fencing token.
+//! Callers use that if the election is marked as served. JavaScript members use the same keys.
+// The other side is `web/js/member/ttl_leaders.js`.
+
+use std::pin::pin;
+
+use futures::channel::{mpsc, oneshot};
+use futures::future::{Either, select};
+use futures::{FutureExt, StreamExt, stream};
+
+use super::election::ELECTIONS;
+use super::holding::Holding;
+use super::taking::Otherwise;
+use crate::api::call::{BoxFuture, Call};
+use crate::api::{Background, Cluster, Found, Messages, Received};
+use crate::types::{Bucket, Effect, Error, Generation, Key, KeyId, SessionId};
+
+/// The bucket of the marks, and the start of the mailboxes' names.
+const SERVED: &str = "paxoskv.serve";
+
+/// A stream that waits for its next message.
+type Reader = oneshot::Sender<Received>;
+
+fn name_of(election: &str, token: Generation) -> String {
+    format!("{SERVED}/{}/{election}", token.0)
+}
+
+fn key_of(election: &str) -> Result<KeyId, Error> {
+    Ok(KeyId::new(Bucket::system(ELECTIONS), Key::new(election)?))
+}
+
+/// Marks an election as served, permanently. This precedes the campaign, so that no call to its winner is refused.
+pub(super) async fn mark_served(call: &Call, election: &str) -> Result<(), Error> {
+    call.check_key_size(&key_of(&name_of(election, Generation(u64::MAX)))?)?;
+    let put = call.cluster.put(election, true).bucket(SERVED).due(call.due);
+    // A mark alone holds nothing.
+    put.await.map(drop).map_err(|error| error.with_effect(Effect::None))
+}
+
+/// Waits for the session that receives the requests to a `leader` with a TTL. Returns `None` if its leadership ends.
+pub(super) fn find(call: Call, election: String, leader: Found) -> BoxFuture<Option<SessionId>> {
+    Box::pin(async move {
+        if call.cluster.get(&election).bucket(SERVED).due(call.due).await?.is_none() {
+            // The node refuses a request to this session, unless it has ended.
+            return Ok(leader.owner());
+        }
+        let mailbox =
+            call.cluster.election(name_of(&election, leader.generation())).leader().wait().due(call.due);
+        match select(mailbox.into_future(), pin!(call.state_after(key_of(&election)?, &leader))).await {
+            Either::Left((mailbox, _)) => Ok(mailbox?.and_then(|mailbox| mailbox.owner())),
+            Either::Right((successor, _)) => successor.map(|_| None),
+        }
+    })
+}
+
+/// A leadership's mailbox. It outlasts the streams that read it, so that their requests can still be answered.
+pub(super) struct Mailbox {
+    _task: Background,
+    readers: mpsc::UnboundedSender<Reader>,
+}
+
+impl std::fmt::Debug for Mailbox {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Mailbox").finish_non_exhaustive()
+    }
+}
+
+impl Mailbox {
+    /// Keeps a mailbox open until the leadership is lost, or the result is dropped.
+    pub(super) fn open(election: &str, leadership: &Holding) -> Result<Self, Error> {
+        let (cluster, (readers, waiting)) = (leadership.session().cluster(), mpsc::unbounded());
+        let task = Box::pin(keep_open(cluster.clone(), name_of(election, leadership.token()), waiting));
+        let task = Box::pin(select(leadership.lost(), task).map(drop));
+        Ok(Self { _task: Background::spawn(cluster, task)?, readers })
+    }
+
+    pub(super) fn messages(&self) -> Messages {
+        Box::pin(stream::unfold(self.readers.clone(), |readers| async move {
+            loop {
+                let (reader, message) = oneshot::channel();
+                readers.unbounded_send(reader).ok()?;
+                if let Ok(message) = message.await {
+                    return Some((message, readers));
+                }
+            }
+        }))
+    }
+}
+
+/// The leadership can outlast the mailbox's session, so this wins the mailbox again whenever it is lost.
+async fn keep_open(cluster: Cluster, name: String, mut readers: mpsc::UnboundedReceiver<Reader>) {
+    let mut has_warned = false;
+    loop {
+        match cluster.election(&name).campaign(&()).run(Otherwise::Wait).await {
+            Ok(Some(mailbox)) => drop(select(mailbox.lost(), pin!(deliver(&mailbox, &mut readers))).await),
+            Ok(None) | Err(Error::Closed) => return,
+            Err(error) if !std::mem::replace(&mut has_warned, true) => {
+                tracing::warn!("a leader with a TTL cannot receive calls yet: {error}");
+            }
+            Err(_) => {}
+        }
+        if cluster.pause_before_retry().await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Receives a message only while a reader waits for one, so that the others can go to the next leader.
+async fn deliver(mailbox: &Holding, readers: &mut mpsc::UnboundedReceiver<Reader>) {
+    while let Some(mut reader) = readers.next().await {
+        let mut messages = mailbox.session().messages();
+        let message = match select(reader.cancellation(), messages.next()).await {
+            Either::Left(_) => continue,
+            Either::Right((message, _)) => message,
+        };
+        let Some(message) = message else { return };
+        reader.send(message).ok();
+    }
+}
