@@ -264,7 +264,7 @@ impl CallLeader {
 
     /// Not part of the API: never uses the mailbox of a leader with a TTL. JavaScript does that itself.
     #[doc(hidden)]
-    pub fn without_mailbox(self) -> impl Future<Output = Result<Found, Error>> + Send {
+    pub fn without_mailbox(self) -> BoxFuture<Found> {
         Box::pin(self.run(|_, _, leader| Box::pin(ready(Ok(leader.owner())))))
     }
 

@@ -24,10 +24,6 @@ fn cut_off(world: &World) {
     (1..=3).for_each(|seat| world.network.cut("app", &format!("seat {seat}")));
 }
 
-fn reconnect(world: &World) {
-    (1..=3).for_each(|seat| world.network.heal("app", &format!("seat {seat}")));
-}
-
 /// Returns the virtual time after which a call has failed for lack of a quorum.
 #[track_caller]
 fn fails_after<T: 'static>(
@@ -88,7 +84,7 @@ fn waits_and_watches_outlast_it_through_an_outage() {
     world.pass(LONG);
     cut_off(&world);
     world.pass(LONG);
-    reconnect(&world);
+    world.network.heal();
     world.pass(LONG);
 
     drop((held, session));
@@ -109,7 +105,7 @@ fn release_continues_in_the_background_after_it() {
     cut_off(&world);
     assert_eq!(fails_after(&mut world, guard.release()), DEFAULT);
     world.pass(LONG);
-    reconnect(&world);
+    world.network.heal();
     assert!(world.run(one.lock("a").timeout(LONG)).is_ok());
 }
 
@@ -120,7 +116,7 @@ fn renewals_continue_after_an_outage() {
     let guard = world.run(app.lock("a").ttl(ttl)).unwrap();
     cut_off(&world);
     world.pass(ttl / 2);
-    reconnect(&world);
+    world.network.heal();
     world.pass(ttl);
     assert!(guard.is_held() && world.run(one.lock("a").try_now()).unwrap().is_none());
 }

@@ -75,7 +75,7 @@ fn leader_answers_again_after_a_disconnection() {
     world.pass(10 * SECOND);
     assert_eq!(world.run(one.election(FIRST_MAILBOX).leader()), Ok(None));
     let call = call(&mut world, &one);
-    (1..=3).for_each(|seat| world.network.heal("observer", &format!("seat {seat}")));
+    world.network.heal();
     world.pass(10 * SECOND);
     world.run(received.take().0.unwrap().answer(40)).unwrap();
     assert_eq!(call.take().unwrap().generation(), leadership.token());
