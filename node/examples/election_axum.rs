@@ -47,7 +47,7 @@ async fn lead(election: Election, address: String, counted: Arc<AtomicU64>) -> R
 /// The leader's job. Real work would pass the fencing token to the resources that it changes.
 async fn job(office: &Leadership, counted: &AtomicU64) {
     println!("elected, token {}", office.token());
-    loop {
+    while !office.should_stop() {
         counted.fetch_add(1, Ordering::Relaxed);
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
@@ -71,7 +71,7 @@ async fn run() -> Result<(), Box<dyn Error>> {
         native("app").cluster_size(1).seat(1).memory().listener(listener).routes(routes).start().await?;
     app.cluster.get_or_init(|| node.cluster().clone());
     let election = node.cluster().election("app");
-    let leading = tokio::spawn(lead(election.clone(), address.to_string(), app.counted.clone()));
+    tokio::spawn(lead(election.clone(), address.to_string(), app.counted.clone()));
 
     // Wait for a leader, then request its address as a client would.
     let mut leaders = election.observe();
@@ -89,7 +89,7 @@ async fn run() -> Result<(), Box<dyn Error>> {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 
-    leading.abort();
-    node.leave().await;
+    // The job stops after its current step, and its next campaign fails.
+    node.drain(Duration::from_secs(10)).await;
     Ok(())
 }

@@ -31,7 +31,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         result = schedule(node.cluster()) => result?,
         result = terminated() => result?,
     }
-    node.leave().await;
+    node.drain(Duration::from_secs(10)).await;
     Ok(())
 }
 

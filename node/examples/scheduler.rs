@@ -8,6 +8,8 @@
 //! cargo run --example scheduler -- 2 /ip4/127.0.0.1/tcp/7442 /ip4/127.0.0.1/tcp/7441
 //! ```
 
+use std::time::Duration;
+
 use futures::StreamExt;
 use libp2p::connection_limits::{self, ConnectionLimits};
 use libp2p::gossipsub::{self, IdentTopic, MessageAuthenticity::Signed};
@@ -97,7 +99,7 @@ pub(crate) async fn lead(cluster: &Cluster, name: &str) -> Result<(), Error> {
                 }
             }
             tokio::select! {
-                _ = leadership.lost() => break,
+                () = leadership.stopping() => break,
                 changed = jobs.changed() => changed?,
                 changed = workers.changed() => changed?,
             }
@@ -141,7 +143,19 @@ async fn main() -> Fallible<()> {
         }
         Ok(())
     };
-    let working = work(cluster, &name, |job| println!("running {job}"));
-    tokio::try_join!(submitting, lead(cluster, &name), working, node.stopped())?;
-    Ok(())
+    // These are tasks, so that a job keeps running while the node drains.
+    let (leader, worker, own_name) = (cluster.clone(), cluster.clone(), name.clone());
+    let leading = tokio::spawn(async move { lead(&leader, &own_name).await });
+    let working = tokio::spawn(async move { work(&worker, &name, |job| println!("running {job}")).await });
+    let result: Result<(), Error> = tokio::select! {
+        result = leading => result?,
+        result = working => result?,
+        Err(error) = submitting => Err(error),
+        result = node.stopped() => result,
+        result = tokio::signal::ctrl_c() => Ok(result?),
+    };
+    node.drain(Duration::from_secs(10)).await;
+    result?;
+    // Returning would wait for the next line of input.
+    std::process::exit(0)
 }

@@ -25,7 +25,7 @@ async fn lead(cluster: Cluster, name: u8) -> Result<(), Error> {
     loop {
         let leadership = cluster.election("reporter").campaign(&name).await?;
         let job = async {
-            loop {
+            while !leadership.should_stop() {
                 if let Err(error) = report(&cluster, leadership.token().0).await {
                     eprintln!("no report: {error}");
                 }
@@ -52,13 +52,25 @@ async fn run() -> Result<(), Box<dyn std::error::Error>> {
     let seat =
         std::env::args().nth(1).and_then(|seat| seat.parse().ok()).ok_or("expected a seat: 1, 2 or 3")?;
     let node = paxoskv::native("service").seat(seat).data(format!("data/{seat}")).start().await?;
+    let leading = tokio::spawn(lead(node.cluster().clone(), seat));
     let result = tokio::select! {
-        result = lead(node.cluster().clone(), seat) => result,
+        result = leading => result?,
         result = node.stopped() => result,
-        _ = tokio::signal::ctrl_c() => Ok(()),
+        result = terminated() => Ok(result?),
     };
-    node.leave().await;
+    node.drain(Duration::from_secs(10)).await;
     Ok(node.stopped().await.and(result)?)
+}
+
+async fn terminated() -> std::io::Result<()> {
+    #[cfg(unix)]
+    let mut signal = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
+    #[cfg(windows)]
+    let mut signal = tokio::signal::windows::ctrl_close()?;
+    tokio::select! {
+        _ = signal.recv() => Ok(()),
+        result = tokio::signal::ctrl_c() => result,
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -12,6 +12,7 @@
 //! | Elect a leader, or register a unique name | [`Cluster::election`], [`Cluster::register`] |
 //! | Tie keys to a node's lifetime, or to a TTL | [`Cluster::session`], [`Cluster::open_session`] |
 //! | Operate the cluster | [`Cluster::status`], [`Cluster::resize`], [`Cluster::backup`], [`Cluster::upgrade`] |
+//! | Let lock holders finish on shutdown | [`NativeNode::drain`] |
 //! | Test failover | [`testing::TestCluster`] |
 //!
 //! # Write keys and take a lock
