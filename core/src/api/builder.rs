@@ -170,7 +170,8 @@ impl<S, T, C> Builder<S, T, C> {
     /// It does not apply to calls that wait for others:
     ///
     /// * Awaiting a [lock](Cluster::lock), a [campaign](crate::recipes::Election::campaign), a
-    ///   [barrier](Cluster::barrier) or [`register_key`](Cluster::register_key). It does apply to `try_now` and `steal`.
+    ///   [barrier](Cluster::barrier) or [`register_key`](Cluster::register_key). It does apply to `try_now` and
+    ///   `steal`.
     /// * Watches, streams of messages, [`Get::wait`](crate::Get::wait) and [`monitor`](Cluster::monitor). It does apply
     ///   to the first listing of [`watch_map`](Cluster::watch_map).
     ///

@@ -256,7 +256,7 @@ pub struct CallLeader {
     request: Result<Value, Error>,
 }
 
-/// Finds the session that receives the requests to a leader with a TTL, given the election's name and the leader's entry.
+/// Finds the session that receives the requests to a leader with a TTL, given the election's name and its entry.
 type FindReceiver = fn(Call, String, Found) -> BoxFuture<Option<SessionId>>;
 
 impl CallLeader {
