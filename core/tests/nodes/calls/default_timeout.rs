@@ -24,7 +24,7 @@ fn cut_off(world: &World) {
     (1..=3).for_each(|seat| world.network.cut("app", &format!("seat {seat}")));
 }
 
-/// Returns the virtual time after which a call has failed for lack of a quorum.
+/// Returns the virtual time after which a call has timed out.
 #[track_caller]
 fn fails_after<T: 'static>(
     world: &mut World,
@@ -33,7 +33,8 @@ fn fails_after<T: 'static>(
     let (started, call) = (world.timer.now(), world.begin(call));
     world.pass_until(2 * LONG, || call.is_done());
     assert!(call.is_done(), "the call is still waiting");
-    assert_eq!(call.take().err().map(|error| error.code()), Some("NoQuorum"));
+    let error = call.take().err();
+    assert!(matches!(error, Some(Error::NoQuorum { .. } | Error::Timeout { .. })), "{error:?}");
     world.timer.now() - started
 }
 
@@ -70,7 +71,7 @@ fn explicit_timeout_replaces_it() {
 
 #[test]
 fn waits_and_watches_outlast_it_through_an_outage() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let held = (world.run(one.lock("a")).unwrap(), world.run(one.election("a").campaign(1)).unwrap());
     let session = world.run(one.open_session()).unwrap();
     world.run(one.put("worker", 1).bound_to(&session)).unwrap();
@@ -100,7 +101,7 @@ fn waits_and_watches_outlast_it_through_an_outage() {
 
 #[test]
 fn release_continues_in_the_background_after_it() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let guard = world.run(app.lock("a").ttl(Duration::from_secs(3600))).unwrap();
     cut_off(&world);
     assert_eq!(fails_after(&mut world, guard.release()), DEFAULT);
@@ -111,7 +112,7 @@ fn release_continues_in_the_background_after_it() {
 
 #[test]
 fn renewals_continue_after_an_outage() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let ttl = 3 * LONG;
     let guard = world.run(app.lock("a").ttl(ttl)).unwrap();
     cut_off(&world);

@@ -31,7 +31,7 @@ fn drain(world: &mut World, node: &Cluster, limit: Duration) -> Begun<()> {
 #[test]
 fn lock_passes_on_only_after_its_holder_has_stopped() {
     for (kind, is_awaited) in KINDS.into_iter().flat_map(|kind| [(kind, true), (kind, false)]) {
-        let (mut world, [one, ..], app) = world();
+        let (mut world, [one, _two, _three], app) = world();
         let guard = Holding::from(world.run(kind(app.lock("job"))).unwrap());
         let (next, stopping) = (world.begin(one.lock("job")), world.begin(guard.stopping()));
         world.pass(SECOND);
@@ -105,7 +105,7 @@ fn pending_and_new_requests_fail_and_leave_the_queue() {
 
 #[test]
 fn request_in_a_ttl_session_is_withdrawn_before_leaving() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let other = world.run(one.lock("job")).unwrap();
     let session = world.run(app.open_session().ttl(HOUR)).unwrap();
     let waiter = world.begin(app.lock("job").bound_to(&session));
@@ -122,7 +122,7 @@ fn request_in_a_ttl_session_is_withdrawn_before_leaving() {
 
 #[test]
 fn leaves_at_the_limit_if_a_holder_does_not_stop() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let guard = world.run(app.lock("job")).unwrap();
     let _with_ttl = world.run(app.lock("ttl").ttl(HOUR)).unwrap();
     let (next, started) = (world.begin(one.lock("job")), world.timer.now());
@@ -158,7 +158,7 @@ fn leader_answers_its_request_and_leaves_later_ones_to_the_next() {
 
 #[test]
 fn detached_locks_and_those_of_remote_clients_are_unaffected() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let own = world.run(app.lock("own")).unwrap();
     world.run(app.lock("detached").ttl(HOUR)).unwrap().detach();
     let drained = drain(&mut world, &app, LIMIT);
@@ -186,7 +186,7 @@ fn detached_locks_and_those_of_remote_clients_are_unaffected() {
 
 #[test]
 fn lost_guard_should_stop() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let guard = world.run(app.lock("job")).unwrap();
     let _thief = world.run(one.lock("job").steal()).unwrap();
     assert!(world.run(async move {

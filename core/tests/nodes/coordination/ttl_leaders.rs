@@ -46,7 +46,7 @@ fn answer(world: &mut World, messages: Messages, call: &Begun<Result<Found, Erro
 
 #[test]
 fn leader_answers_with_its_own_token() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let session = world.run(app.open_session().ttl(TTL)).unwrap();
     let campaign = || app.election("chief").campaign("me").accept_calls();
     for campaign in [campaign().ttl(TTL), campaign().bound_to(&session), campaign(), campaign().ttl(TTL)] {
@@ -60,7 +60,7 @@ fn leader_answers_with_its_own_token() {
 
 #[test]
 fn leader_that_has_not_opted_in_refuses() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let _leadership = world.run(app.election("chief").campaign("me").ttl(TTL)).unwrap();
     let error = world.run(one.election("chief").call(20)).unwrap_err();
     assert!(error.code() == "Refused" && error.to_string().contains("TTL session"), "{error}");
@@ -68,7 +68,7 @@ fn leader_that_has_not_opted_in_refuses() {
 
 #[test]
 fn leader_answers_again_after_a_disconnection() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let leadership = lead(&mut world, &app);
     let received = world.begin(leadership.messages().into_future());
     (1..=3).for_each(|seat| world.network.cut("observer", &format!("seat {seat}")));
@@ -117,7 +117,7 @@ fn draining_leader_answers_its_request_and_takes_no_more() {
 
 #[test]
 fn answers_the_steps_of_a_javascript_caller() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     let leadership = lead(&mut world, &app);
     let refusal = world.run(one.election("chief").call(20).without_mailbox()).unwrap_err();
     assert!(refusal.to_string().contains("TTL session"), "{refusal}");
@@ -128,7 +128,7 @@ fn answers_the_steps_of_a_javascript_caller() {
 
 #[test]
 fn calls_a_leader_that_takes_the_steps_of_javascript() {
-    let (mut world, [one, ..], app) = world();
+    let (mut world, [one, _two, _three], app) = world();
     world.run(app.put("chief", true).bucket(MARKS)).unwrap();
     let _leadership = world.run(app.election("chief").campaign(&()).ttl(TTL)).unwrap();
     let call = call(&mut world, &one);
