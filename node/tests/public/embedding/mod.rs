@@ -4,6 +4,7 @@ mod decoding;
 mod failover;
 mod instances;
 mod lifecycle;
+mod locks_and_timeouts;
 mod recipes;
 #[path = "../../../examples/service.rs"]
 #[expect(dead_code, reason = "`main` listens on a fixed port")]
