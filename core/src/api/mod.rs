@@ -10,8 +10,8 @@
 //! `builder` constructs a node. `call` has what all calls share: deadlines, cancellation and requests to the driver.
 //! `argument` and `owned` convert their arguments, `found` has the results of reads, and `ambiguous_keys` warns about
 //! keys that another language would encode differently. `admission` lets the host refuse writes. `registration` keeps a
-//! key registered, in a `background` task. `lock_counters` erases what idle locks have left. `drain` lets
-//! holders stop before the node leaves.
+//! key registered, in a `background` task. `lock_counters` erases what idle locks have left, and `lock_waiters` groups
+//! the requests that wait in one line. `drain` lets holders stop before the node leaves.
 
 mod admin;
 #[cfg(feature = "admission")]
@@ -27,6 +27,7 @@ mod fallback;
 mod found;
 mod keys;
 mod lock_counters;
+mod lock_waiters;
 mod message;
 mod nonces;
 mod owned;
@@ -76,6 +77,7 @@ pub use keys::put::Put;
 pub use keys::swap::{Swap, Update};
 pub use keys::update_if::UpdateIf;
 pub(crate) use keys::write::set_from;
+pub(crate) use lock_waiters::{Joined, Waiter, Waiters};
 pub use message::{CallMember, Messages, Received, SendMessage};
 pub use registration::{RegisterKey, Registration};
 pub(crate) use session::attached::{Attached, release_opener};
@@ -183,6 +185,7 @@ pub(crate) struct Shared {
     lanes: Lanes,
     watches: watch::shared::SharedWatches,
     combiner: keys::combine::Combiner,
+    lines: lock_waiters::Lines,
     settings: Settings,
     default_timeout: Option<Duration>,
     published: Arc<Published>,
@@ -226,6 +229,7 @@ impl Cluster {
             lanes: Lanes::default(),
             watches: watch::shared::SharedWatches::default(),
             combiner: keys::combine::Combiner::default(),
+            lines: lock_waiters::Lines::default(),
             settings,
             default_timeout,
             published,

@@ -9,6 +9,10 @@ super::group::group! { $ lines:
     unknown_tickets_are_ahead: UnknownTicketsAreAhead,
     /// A request lists the line through a quorum, because one seat may have missed a holder.
     lines_need_a_quorum: LinesNeedAQuorum,
+    /// A listing serves only the waiters that had their tickets before it began.
+    ///
+    /// Counterexample: a rival enters the line after a node's listing, and before that node's next waiter.
+    listings_follow_tickets: ListingsFollowTickets,
     /// A request respects the limits of those ahead of it, and not only its own.
     lowest_limit_applies: LowestLimitApplies,
     /// A request that has waited is granted only if its entry has lasted, and others may no longer erase it.

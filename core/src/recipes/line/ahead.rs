@@ -1,68 +1,100 @@
-//! The requests that are ahead of one in a line.
+//! The requests that are ahead of some waiters in a line.
 
 use std::future::pending;
 use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{Either, select, select_all};
+use futures::StreamExt;
+use futures::future::select;
+use futures::stream::FuturesUnordered;
 
 use super::entry::{self, Queued, Stage};
 use crate::api::call::{BoxFuture, Call};
-use crate::api::{Consistency, Listed};
+use crate::api::{Consistency, Listed, Waiter};
 use crate::driver::Deadline;
 use crate::recipes::request::{MaxHolders, Request};
 use crate::rules::Rules;
+use crate::sorted::Set;
 use crate::types::{Error, Generation, RequestId};
 
-/// The rivals whose tickets are lower or unknown, in order. Later arrivals never join them, so nobody starves.
-pub(super) struct Ahead<'a> {
-    pub(super) request: &'a Request<'a>,
-    /// `None` before the request has entered the line.
-    ticket: Option<Generation>,
+/// If no more rivals than this would be left unwatched, watching them is cheaper than listing the line again.
+const FEW_RIVALS: usize = 16;
+
+/// Above all tickets, like a request that has not entered the line.
+const END_OF_LINE: Generation = Generation(u64::MAX);
+
+/// What one listing, and the watches since, say about the line. It serves waiters with one limit.
+pub(super) struct Ahead {
+    pub(super) call: Call,
+    name: String,
+    max_holders: MaxHolders,
+    /// A ticket that was given out before the listing began.
+    listed_for: Option<Generation>,
+    /// Those whose tickets are lower or unknown, in order. Later arrivals never join them, so nobody starves.
     pub(super) rivals: Vec<Queued>,
+    /// The number of rivals that have left, or published their tickets, since the line was last listed.
+    changes: usize,
+    watches: FuturesUnordered<BoxFuture<(RequestId, Option<Queued>)>>,
+    /// The entries that `watches` are for.
+    watched: Set<RequestId>,
 }
 
-impl<'a> Ahead<'a> {
-    /// Call this once the request has its ticket. `own` identifies its entry.
-    pub(super) async fn list(
-        request: &'a Request<'a>,
-        own: RequestId,
-        ticket: Generation,
-    ) -> Result<Self, Error> {
-        let mut ahead = Self { request, ticket: Some(ticket), rivals: Vec::new() };
-        ahead.rivals = ahead.read(entry::consistency()).await?;
-        let counts_unknown = Rules::of_thread().unknown_tickets_are_ahead();
-        ahead.rivals.retain(|rival| rival.id() != own && (rival.ticket().is_some() || counts_unknown));
+impl Ahead {
+    pub(super) fn new(call: Call, request: &Request<'_>) -> Self {
+        Self {
+            call,
+            name: request.name.to_owned(),
+            max_holders: request.max_holders,
+            listed_for: None,
+            rivals: Vec::new(),
+            changes: 0,
+            watches: FuturesUnordered::new(),
+            watched: Set::new(),
+        }
+    }
+
+    /// Lists the line for one request alone.
+    pub(super) async fn of(request: &Request<'_>, own: Waiter) -> Result<Self, Error> {
+        let mut ahead = Self::new(request.call.clone(), request);
+        ahead.list(own.ticket).await?;
+        ahead.rivals.retain(|rival| rival.id() != own.entry);
         Ok(ahead)
     }
 
     /// Whether a request that has not entered the line would find no room. Only a yes takes a quorum.
-    pub(super) async fn is_full(request: &'a Request<'a>) -> Result<bool, Error> {
-        let mut ahead = Self { request, ticket: None, rivals: Vec::new() };
+    pub(super) async fn is_full(request: &Request<'_>) -> Result<bool, Error> {
+        let mut ahead = Self::new(request.call.clone(), request);
         for consistency in [Consistency::Local, Consistency::Quorum] {
-            ahead.rivals = ahead.read(consistency).await?;
-            if ahead.blockers(Queued::may_be_granted).is_none() {
+            let line = ahead.read(END_OF_LINE, consistency).await?;
+            if ahead.blockers(line.iter().rev().filter(|rival| rival.may_be_granted())).is_none() {
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
-    pub(super) async fn list_again(&mut self) -> Result<(), Error> {
-        let mut now = self.read(entry::consistency()).await?;
-        let unknown = &self.rivals[self.rivals.partition_point(|rival| rival.ticket().is_some())..];
-        now.retain(|rival| rival.ticket().is_some() || unknown.iter().any(|known| known.id() == rival.id()));
-        self.rivals = now;
+    /// Lists the line for all waiters up to `ticket`, which must have been given out.
+    pub(super) async fn list(&mut self, ticket: Generation) -> Result<(), Error> {
+        let mut now = self.read(ticket, entry::consistency()).await?;
+        now.retain(|rival| rival.ticket().is_some() || Rules::of_thread().unknown_tickets_are_ahead());
+        (self.rivals, self.listed_for, self.changes) = (now, Some(ticket), 0);
         Ok(())
     }
 
-    async fn read(&self, consistency: Consistency) -> Result<Vec<Queued>, Error> {
+    pub(super) async fn list_again(&mut self) -> Result<(), Error> {
+        let mut now = self.read(self.listed_for.unwrap_or_default(), entry::consistency()).await?;
+        let unknown: Set<_> = self.unknown().iter().map(Queued::id).collect();
+        now.retain(|rival| rival.ticket().is_some() || unknown.contains(&rival.id()));
+        (self.rivals, self.changes) = (now, 0);
+        Ok(())
+    }
+
+    async fn read(&mut self, ticket: Generation, consistency: Consistency) -> Result<Vec<Queued>, Error> {
         // Shared requests matter to each other only behind a counting one.
-        let mut only_limited = self.request.max_holders == MaxHolders::Unlimited;
+        let mut only_limited = self.max_holders == MaxHolders::Unlimited;
         loop {
-            let mut line =
-                entry::list_some(self.request.call, self.request.name, only_limited, consistency).await?;
-            line.retain(|rival| self.follows(rival));
+            let mut line = entry::list_some(&self.call, &self.name, only_limited, consistency).await?;
+            line.retain(|rival| may_precede(rival, ticket));
             if !only_limited || line.iter().all(|rival| rival.value.max_holders == MaxHolders::EXCLUSIVE) {
                 return Ok(line);
             }
@@ -70,79 +102,112 @@ impl<'a> Ahead<'a> {
         }
     }
 
-    fn follows(&self, rival: &Queued) -> bool {
-        rival.ticket().zip(self.ticket).is_none_or(|(theirs, own)| theirs < own)
+    /// Cancels the watches. No waiter is covered until the line is listed.
+    pub(super) fn forget(&mut self) {
+        (self.listed_for, self.watches, self.watched) = Default::default();
     }
 
-    pub(super) fn is_blocking(&self) -> bool {
-        self.blockers(|_| true).is_some()
+    /// Whether all requests ahead of `own` were in the line when it was listed.
+    pub(super) fn covers(&self, own: Waiter) -> bool {
+        self.listed_for
+            .is_some_and(|last| own.ticket <= last || !Rules::of_thread().listings_follow_tickets())
     }
 
-    /// How many of the last rivals that `count` are enough to keep the request out.
-    fn blockers(&self, counts: fn(&Queued) -> bool) -> Option<usize> {
-        let mut lowest = self.request.max_holders;
-        let nearest_first = self.rivals.iter().rev().filter(|rival| counts(rival));
-        let mut counted = nearest_first.zip(1..);
+    fn unknown(&self) -> &[Queued] {
+        &self.rivals[self.rivals.partition_point(|rival| rival.ticket().is_some())..]
+    }
+
+    /// The rivals ahead of `own`.
+    fn nearest_first(&self, own: Waiter) -> impl Iterator<Item = &Queued> {
+        let lower =
+            self.rivals.partition_point(|rival| rival.ticket().is_some_and(|ticket| ticket < own.ticket));
+        self.rivals[..lower].iter().chain(self.unknown()).rev().filter(move |rival| rival.id() != own.entry)
+    }
+
+    pub(super) fn blocks(&self, own: Waiter) -> bool {
+        self.blockers(self.nearest_first(own)).is_some()
+    }
+
+    /// How many of the first `rivals` are enough to keep a request out.
+    fn blockers<'a>(&self, rivals: impl Iterator<Item = &'a Queued>) -> Option<usize> {
+        let mut lowest = self.max_holders;
         let fills = |(rival, count): &(&Queued, usize)| {
             lowest = lowest.behind(rival.value.max_holders);
             !lowest.has_room(*count)
         };
-        counted.find(fills).map(|(_, count)| count)
+        rivals.zip(1..).find(fills).map(|(_, count)| count)
     }
 
-    /// Waits until there is room for the request. A rival with a TTL has `max_arrival` to publish its ticket.
-    pub(super) async fn wait(&mut self, max_arrival: Duration) -> Result<(), Error> {
-        let timeout = pin!(self.request.call.timed_out());
-        match select(pin!(self.follow(|_| false, Some(max_arrival))), timeout).await {
-            Either::Left((followed, _)) => followed,
-            Either::Right((error, _)) => Err(error),
-        }
+    /// How many of the nearest rivals to watch, unless that is all of them. It is twice as many as are in the way.
+    fn window(&self, own: Waiter) -> Option<usize> {
+        let window = 2 * self.blockers(self.nearest_first(own))?;
+        self.nearest_first(own).nth(window + FEW_RIVALS).map(|_| window)
     }
 
-    /// For a request that does not queue: waits only while its answer depends on rivals that may be behind it or dead.
-    pub(super) async fn settle(&mut self, patience: Duration) -> Result<(), Error> {
-        let call = self.request.call;
-        let now = call.cluster.now();
-        // Leaving the line needs some of the call's time too.
-        let patience = call.due.at().map_or(patience, |due| patience.min(due.saturating_sub(now) / 2));
-        let over = pin!(call.cluster.sleep_until(now.saturating_add(patience)));
-        select(pin!(self.follow(Queued::may_be_granted, None)), over).await.factor_first().0
-    }
-
-    /// Follows the rivals until they leave room, or those that are `decisive` leave none.
+    /// Whether to list the line again, to learn which of the unwatched rivals have left.
     ///
-    /// It watches twice as many as are in its way. So it lists the line again while the last of them still hold the
-    /// lock, and needs no round trip once they leave.
-    async fn follow(
-        &mut self,
-        is_decisive: fn(&Queued) -> bool,
-        max_arrival: Option<Duration>,
-    ) -> Result<(), Error> {
-        let (call, mut watches, mut watches_all) = (self.request.call, Vec::new(), false);
-        while let Some(count) = self.blockers(|_| true).filter(|_| self.blockers(is_decisive).is_none()) {
-            if !watches_all {
-                let first = self.rivals.len().saturating_sub(2 * count);
-                watches = self.rivals[first..]
-                    .iter()
-                    .map(|rival| next_state(call, rival.clone(), max_arrival))
-                    .collect();
-                watches_all = first == 0;
+    /// That is due once half of the watched ones have. The others still keep `own` out, so it needs no round trip when
+    /// they leave.
+    pub(super) fn is_outdated(&self, own: Waiter) -> bool {
+        self.window(own).is_some_and(|window| 2 * self.changes >= window)
+    }
+
+    /// Watches enough rivals that `own` cannot have room before one of them changes. A rival with a TTL has
+    /// `max_arrival` to publish its ticket.
+    pub(super) fn watch(&mut self, own: Waiter, max_arrival: Option<Duration>) {
+        let mut watched = std::mem::take(&mut self.watched);
+        for rival in self.nearest_first(own).take(self.window(own).unwrap_or(usize::MAX)) {
+            if watched.insert(rival.id()) {
+                self.watches.push(next_state(&self.call, rival.clone(), max_arrival));
             }
-            let (change, _, others) = select_all(std::mem::take(&mut watches)).await;
-            let (id, now) = change?;
-            self.rivals.retain(|rival| rival.id() != id);
-            let now = now.filter(|rival| self.follows(rival));
-            if watches_all {
-                watches = others;
-                watches.extend(now.clone().map(|rival| next_state(call, rival, max_arrival)));
-            }
-            now.into_iter().for_each(|rival| entry::insert(&mut self.rivals, rival));
-            if !watches_all && self.is_blocking() {
-                self.list_again().await?;
+        }
+        self.watched = watched;
+    }
+
+    /// Waits until a watched entry has changed. It is cancel-safe.
+    pub(super) async fn next_change(&mut self) -> Result<(), Error> {
+        let Some(change) = self.watches.next().await else { return pending().await };
+        let (id, now) = change?;
+        self.watched.remove(&id);
+        if let Some(index) = self.rivals.iter().position(|rival| rival.id() == id) {
+            let before = self.rivals.remove(index);
+            self.changes += usize::from(now.is_none() || before.ticket().is_none());
+            if let Some(now) = now.filter(|now| may_precede(now, self.listed_for.unwrap_or_default())) {
+                entry::insert(&mut self.rivals, now);
             }
         }
         Ok(())
     }
+
+    /// For a request that does not queue: waits only while its answer depends on rivals that may be behind it or dead.
+    pub(super) async fn settle(&mut self, own: Waiter, patience: Duration) -> Result<(), Error> {
+        let call = self.call.clone();
+        let now = call.cluster.now();
+        // Leaving the line needs some of the call's time too.
+        let patience = call.due.at().map_or(patience, |due| patience.min(due.saturating_sub(now) / 2));
+        let over = pin!(call.cluster.sleep_until(now.saturating_add(patience)));
+        let settled = pin!(async {
+            while self.is_undecided(own) {
+                if self.is_outdated(own) {
+                    self.list_again().await?;
+                } else {
+                    self.watch(own, None);
+                    self.next_change().await?;
+                }
+            }
+            Ok(())
+        });
+        select(settled, over).await.factor_first().0
+    }
+
+    fn is_undecided(&self, own: Waiter) -> bool {
+        self.blocks(own)
+            && self.blockers(self.nearest_first(own).filter(|rival| rival.may_be_granted())).is_none()
+    }
+}
+
+fn may_precede(rival: &Queued, ticket: Generation) -> bool {
+    rival.ticket().is_none_or(|theirs| theirs < ticket)
 }
 
 /// Waits until a rival's entry has changed, and returns its ID and what is left of it. Erases it if its node has

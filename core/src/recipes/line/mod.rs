@@ -13,12 +13,14 @@
 //! |---|---|
 //! | `entry` | What the entries say, and which of them hold the lock |
 //! | `own` | A request's own entry |
-//! | `ahead` | Following the requests ahead |
-//! | `theft` | Evicting them |
+//! | `ahead` | Listing and watching the requests ahead |
+//! | `follower` | The task that does so for a node's waiters |
+//! | `theft` | Evicting the requests ahead |
 // See `docs/internals/protocol.md#shared-and-counting-locks`.
 
 mod ahead;
 pub(super) mod entry;
+mod follower;
 mod own;
 mod theft;
 
@@ -31,7 +33,7 @@ use futures::future::{Either, select, try_join};
 use super::holding::{Holding, Try};
 use super::request::Request;
 use super::taking::Otherwise;
-use crate::api::{Found, Queue, Session, set_from};
+use crate::api::{Found, Queue, Session, Waiter, set_from};
 use crate::rules::Rules;
 use crate::types::{Error, Generation, KeyId, Value};
 use ahead::Ahead;
@@ -41,8 +43,8 @@ use own::OwnEntry;
 /// How long a request that does not queue waits for a rival's next step, in addition to twice the time of its own.
 const SETTLING: Duration = Duration::from_millis(500);
 
-/// How long a rival with a TTL may take to publish its ticket, in addition to four times a request's own steps. After
-/// that its entry is erased, because its node may have failed.
+/// How long a rival with a TTL may take to publish its ticket, in addition to six times as long as a request needed to
+/// get its own. After that its entry is erased, because its node may have failed.
 const MAX_ARRIVAL: Duration = Duration::from_secs(3);
 
 /// A lock's counter, as a request has found it.
@@ -92,19 +94,18 @@ impl Request<'_> {
         let mut own = OwnEntry::enter(self, session).await?;
         let steps = async {
             let ticket = if let Some(early) = early { early } else { self.take_ticket(counter).await? };
-            let listing = Ahead::list(self, own.id(), ticket);
-            let mut ahead = try_join(own.advance(Stage::Numbered { ticket }), listing).await?.1;
-            let took = call.cluster.now().saturating_sub(started);
-            match (&thief, self.otherwise) {
-                (Some(thief), _) => theft::evict_all(thief, &mut ahead, SETTLING + 2 * took).await?,
-                (None, Otherwise::GiveUp) => ahead.settle(SETTLING + 2 * took).await?,
-                (None, _) if ahead.is_blocking() => {
-                    let turn = pin!(ahead.wait(MAX_ARRIVAL + 4 * took));
-                    await_turn(&mut own, session, ticket, turn).await?;
-                }
-                (None, _) => {}
+            let took = || call.cluster.now().saturating_sub(started);
+            let waiter = Waiter { ticket, entry: own.id(), max_arrival: MAX_ARRIVAL + 6 * took() };
+            if self.otherwise == Otherwise::Wait {
+                return self.wait(&mut own, session, waiter).await.map(|()| Passage::Admitted(ticket));
             }
-            Ok(if ahead.is_blocking() { Passage::Blocked } else { Passage::Admitted(ticket) })
+            let mut ahead =
+                try_join(own.advance(Stage::Numbered { ticket }), Ahead::of(self, waiter)).await?.1;
+            match &thief {
+                Some(thief) => theft::evict_all(thief, &mut ahead, SETTLING + 2 * took()).await?,
+                None => ahead.settle(waiter, SETTLING + 2 * took()).await?,
+            }
+            Ok(if ahead.blocks(waiter) { Passage::Blocked } else { Passage::Admitted(ticket) })
         };
         match steps.await {
             Err(error @ Error::Timeout { .. }) if call.is_nearly_due() => Err(error),
@@ -114,6 +115,23 @@ impl Request<'_> {
                 Ok(Passage::Dropped)
             }
             passage => passage,
+        }
+    }
+
+    /// Publishes the request's ticket, and waits until there is room for it.
+    async fn wait(&self, own: &mut OwnEntry<'_>, session: &Session, waiter: Waiter) -> Result<(), Error> {
+        let (ticket, mut joined) = (waiter.ticket, follower::join(self, waiter));
+        let numbered = own.advance(Stage::Numbered { ticket });
+        if try_join(numbered, self.until_due(joined.is_blocked())).await?.1 {
+            await_turn(own, session, ticket, pin!(self.until_due(joined.turn()))).await?;
+        }
+        Ok(())
+    }
+
+    async fn until_due<T>(&self, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        match select(pin!(work), pin!(self.call.timed_out())).await {
+            Either::Left((result, _)) => result,
+            Either::Right((error, _)) => Err(error),
         }
     }
 

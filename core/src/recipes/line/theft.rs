@@ -22,17 +22,13 @@ pub(super) async fn prepare<'a>(request: &Request<'a>) -> Result<Thief<'a>, Erro
     Thief::of_holders(request.call, request.tenure, victims).await
 }
 
-pub(super) async fn evict_all(
-    thief: &Thief<'_>,
-    ahead: &mut Ahead<'_>,
-    patience: Duration,
-) -> Result<(), Error> {
+pub(super) async fn evict_all(thief: &Thief<'_>, ahead: &mut Ahead, patience: Duration) -> Result<(), Error> {
     while !ahead.rivals.is_empty() {
         let (holders, waiters) = ahead.rivals.split_at(admitted(&ahead.rivals).len());
         let (rivals, patience) = if waiters.is_empty() { (holders, None) } else { (waiters, Some(patience)) };
         let mut evictions: Vec<Eviction<'_>> = Vec::new();
         for rival in rivals.iter().rev() {
-            evictions.push(Box::pin(evict(ahead.request.call, thief, rival, patience)));
+            evictions.push(Box::pin(evict(&ahead.call, thief, rival, patience)));
         }
         all(evictions.into_iter()).await?;
         ahead.list_again().await?;
