@@ -1,7 +1,8 @@
 //! Erases the counters of locks that nobody holds or requests.
 //!
 //! A counter's key continues at the floor, so a counter can go only once the floor is above its last ticket. Each seat
-//! therefore looks for such counters after a compaction. The lowest seat that is up erases them.
+//! therefore looks for such counters after a compaction. The lowest seat that is up erases them. It would miss
+//! the gaps between frequent exclusive requests, so those erase a disused counter themselves.
 // See `docs/internals/protocol.md#shared-and-counting-locks`.
 
 use std::sync::{Arc, Weak};
@@ -11,7 +12,7 @@ use futures::TryStreamExt;
 use futures::channel::oneshot;
 
 use super::call::{BoxFuture, Call, User, all};
-use super::{Cluster, Listed, Shared};
+use super::{Cluster, Consistency, Found, Listed, Shared};
 use crate::driver::{AfterEpoch, Command, Deadline};
 use crate::rules::Rules;
 use crate::sorted::Set;
@@ -65,18 +66,12 @@ fn start_pause(shared: &Shared) -> impl Future<Output = Result<Outcome, oneshot:
 async fn pass(call: &Call, erases: bool) -> Result<usize, Error> {
     let rules = Rules::of_thread();
     let id_of = |key: &Key| KeyId::of(&Bucket::system(LOCKS), key);
-    // No node has the number 0, so this key is always at the floor.
-    let unused = id_of(&Key::in_line("", Class::Shared, 0, 0));
-    let floor = call.state(Op::Peek { id: unused }).await?.generation;
-    let floor = if rules.counters_end_below_floor() { floor } else { Generation(u64::MAX) };
+    let floor = read_floor(call).await?;
     let (keys, mut counters) = (|| call.cluster.keys("").library(LOCKS).due(call.due), Vec::new());
     let mut known = keys().local();
     while let Some(Listed { key, found }) = known.try_next().await? {
         let id = id_of(&key);
-        // A gate has no floor, so its counter stays.
-        if id.is_forgettable()
-            && id.last_ticket(found.generation(), found.entry()).is_some_and(|last| last < floor)
-        {
+        if is_below(floor, &id, &found) {
             counters.push((id, found.version()));
         }
     }
@@ -96,4 +91,43 @@ async fn pass(call: &Call, erases: bool) -> Result<usize, Error> {
         Box::pin(async move { call.erase_version(id, version).await }) as BoxFuture<()>
     });
     all(erasures).await.map(|()| count)
+}
+
+impl Call {
+    /// Erases the counter of the lock `name` if it is disused and below the floor, and its line is empty.
+    pub(crate) async fn erase_if_disused(
+        &self,
+        name: &str,
+        id: &KeyId,
+        counter: &Found,
+    ) -> Result<(), Error> {
+        let cluster = &self.cluster;
+        if !id.is_forgettable()
+            || !counter.entry().is_disused(cluster.unix_ms(), cluster.shared.settings.keep_names_for)
+            || cluster.has_waiters(name)
+            || !is_below(read_floor(self).await?, id, counter)
+        {
+            return Ok(());
+        }
+        // As in a pass, a request that this misses has a later ticket, which fails the erase.
+        let keys =
+            (Key::in_line(name, Class::Shared, 0, 0), Key::in_line(name, Class::Limited, u64::MAX, u64::MAX));
+        let (line, more) = self.range(Bucket::system(LOCKS), keys, Consistency::Quorum).await?;
+        if line.is_empty() && !more || !Rules::of_thread().counters_outlast_their_lines() {
+            self.erase_version(id.clone(), counter.version()).await?;
+        }
+        Ok(())
+    }
+}
+
+async fn read_floor(call: &Call) -> Result<Generation, Error> {
+    // No node has the number 0, so this key is always at the floor.
+    let unused = KeyId::of(&Bucket::system(LOCKS), &Key::in_line("", Class::Shared, 0, 0));
+    let floor = call.state(Op::Peek { id: unused }).await?.generation;
+    Ok(if Rules::of_thread().counters_end_below_floor() { floor } else { Generation(u64::MAX) })
+}
+
+/// Whether an entry is a counter whose key would continue above its tickets. A gate has no floor, so its counter stays.
+fn is_below(floor: Generation, id: &KeyId, found: &Found) -> bool {
+    id.is_forgettable() && id.last_ticket(found.generation(), found.entry()).is_some_and(|last| last < floor)
 }

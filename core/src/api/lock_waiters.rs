@@ -47,6 +47,10 @@ impl Cluster {
         self.shared.lines.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(super) fn has_waiters(&self, name: &str) -> bool {
+        self.lines().keys().any(|(other, _)| other == name)
+    }
+
     /// Adds a waiter. `start` creates the line's task if there is none.
     pub(crate) fn join_line(
         &self,

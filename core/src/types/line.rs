@@ -1,11 +1,13 @@
 //! The keys of a shared or counting lock.
 //!
-//! Its *counter* is a mutable entry in the lock's own key. Each request has a mutable entry in the *line*: the keys
-//! `[name, [class, node, slot]]`.
+//! Its *counter* is a mutable entry in the lock's own key, whose value says when the lock was last shared. Each request
+//! has a mutable entry in the *line*: the keys `[name, [class, node, slot]]`.
 // See `docs/internals/protocol.md#shared-and-counting-locks`.
 
+use std::time::Duration;
+
 use super::{Entry, Generation, Key, KeyId};
-use crate::codec::{Head, Reader, Writer};
+use crate::codec::{Head, Reader, Writer, decode};
 
 /// The bucket of locks.
 pub(crate) const LOCKS: &str = "$lock";
@@ -73,5 +75,19 @@ impl KeyId {
     pub(crate) fn last_ticket(&self, generation: Generation, entry: &Entry) -> Option<Generation> {
         let is_counter = entry.stamp().is_some() && self.is_in(LOCKS) && self.line_name().is_none();
         is_counter.then(|| Generation(generation.0.saturating_add(entry.revision())))
+    }
+}
+
+impl Entry {
+    /// The time of a counter's last shared or counting request, in milliseconds since the Unix epoch. A new counter has
+    /// none, and release 0.1.1 overwrites it.
+    pub(crate) fn last_shared(&self) -> Option<u64> {
+        decode(self.value.cbor()).ok()
+    }
+
+    /// Whether a counter has had only exclusive requests for `period`. It is a hint, because clocks differ and requests
+    /// race. A time far in the future counts too, or one wrong clock would keep the counter.
+    pub(crate) fn is_disused(&self, unix_ms: u64, period: Duration) -> bool {
+        self.last_shared().is_some_and(|last| Duration::from_millis(last.abs_diff(unix_ms)) >= period)
     }
 }

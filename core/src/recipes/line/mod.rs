@@ -31,7 +31,7 @@ use std::time::Duration;
 use futures::future::{Either, select, try_join};
 
 use super::holding::{Holding, Try};
-use super::request::Request;
+use super::request::{MaxHolders, Request};
 use super::taking::Otherwise;
 use crate::api::{Found, Queue, Session, Waiter, set_from};
 use crate::rules::Rules;
@@ -87,6 +87,10 @@ impl Request<'_> {
             Otherwise::GiveUp if Ahead::is_full(self).await? => return Ok(Passage::Blocked),
             Otherwise::Wait | Otherwise::GiveUp => None,
         };
+        if self.max_holders == MaxHolders::EXCLUSIVE {
+            // If this succeeds, the request gets no ticket and starts again. If it fails, the next request tries.
+            call.erase_if_disused(self.name, &counter.id, &counter.found).await.ok();
+        }
         let early = match Rules::of_thread().tickets_follow_entries() {
             true => None,
             false => Some(self.take_ticket(counter).await?),
@@ -138,7 +142,9 @@ impl Request<'_> {
     /// Fails with `LeaseEnded` if the counter has been erased.
     async fn take_ticket(&self, Counter { id, found, offset }: &Counter) -> Result<Generation, Error> {
         self.tenure.enter_queue(self.call, Queue::Counter).await;
-        let set = set_from(self.call, id, found.clone(), &Value::yes()).await?;
+        let kept = found.entry().last_shared().filter(|_| self.max_holders == MaxHolders::EXCLUSIVE);
+        let last_shared = Value::from_wire(&kept.unwrap_or_else(|| self.call.cluster.unix_ms()));
+        let set = set_from(self.call, id, found.clone(), &last_shared).await?;
         let ticket = set.and_then(|set| id.last_ticket(set.generation(), set.found().entry()));
         Ok(Generation(ticket.ok_or(Error::LeaseEnded)?.0.saturating_add(*offset)))
     }

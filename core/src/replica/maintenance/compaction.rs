@@ -1,8 +1,9 @@
 //! Compaction: the cluster agrees on a floor below which no key is vacant, so that vacant keys can be deleted.
 //!
-//! The lowest linked seat near a quorum starts one when many keys are vacant. A quorum [pauses](super::pause), as for a
-//! backup. Each of its seats then learns what the others have learned, and is *frozen*: for the rest of the epoch it
-//! accepts only renewals and the next roster. That roster has the same seats, and the floor.
+//! The lowest linked seat near a quorum starts one when many keys are vacant, or a lock's counter is disused. A quorum
+//! [pauses](super::pause), as for a backup. Each of its seats then learns what the others have learned, and is
+//! *frozen*: for the rest of the epoch it accepts only renewals and the next roster. That roster has the same seats,
+//! and the floor.
 //!
 //! Higher seats step in if nothing happens. A seat whose quorum is distant starts later, and a much more distant seat
 //! does not count as lower. A drain finishes such a seat's proposals instead of waiting for it.
@@ -101,8 +102,9 @@ impl CompactionHandler<'_> {
         compaction.not_before = compaction.not_before.min(cx.after(delay));
         // The count may have begun before the last compaction.
         let raises_floor = vacant.floor > self.membership.roster().floor;
-        let frees_keys = raises_floor && (sweep.is_urgent || vacant.keys >= threshold.max(vacant.others))
-            || threshold == 0;
+        let are_many = vacant.keys >= threshold.max(vacant.others);
+        let frees_keys =
+            raises_floor && (sweep.is_urgent || are_many || vacant.has_disused_counter) || threshold == 0;
         let spent = self.registers.table.spent.len().saturating_mul(KEYS_PER_PAGE);
         let is_worthwhile = frees_keys || spent >= threshold;
         let distance = cx.probes.quorum_distance().filter(|_| cx.rules.near_seats_compact());

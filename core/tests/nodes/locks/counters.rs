@@ -6,7 +6,7 @@ use futures::TryStreamExt;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::replica::new_store_at;
 use paxoskv_core::storage::Batch;
-use paxoskv_core::{Cluster, Generation, Rule, Rules, SavedKey, Settings, Storage};
+use paxoskv_core::{Cluster, Generation, Rule, Rules, SavedKey, Settings, Storage, Timer};
 
 use paxoskv_support::virtual_time::World;
 
@@ -103,11 +103,82 @@ fn a_restore_without_a_clock_continues_above_the_tickets() {
     assert!(world.run(restored.lock("a").limit(2)).unwrap().token() > last.next());
 }
 
+const RETENTION: Duration = Duration::from_secs(10);
+const ROUND_TRIP: Duration = Duration::from_millis(50);
+
+/// A cluster that has too few vacant keys for a compaction, and whose lock has just been shared.
+fn quiet() -> (World, [Cluster; 3], Generation) {
+    let mut world = World::with_delay(ROUND_TRIP / 2);
+    world.settings = Settings { keep_names_for: RETENTION, ..Settings::default() };
+    let seats = [1, 2, 3].map(|seat| world.seat(seat));
+    let token = (0..3).map(|_| share_once(&mut world, &seats[0], "a")).last().unwrap();
+    (world, seats, token)
+}
+
+/// Returns the token, and whether the request has been faster than one that goes through the line.
+fn lock_once(world: &mut World, node: &Cluster) -> (Generation, bool) {
+    let start = world.timer.now();
+    let guard = world.run(node.lock("a")).unwrap();
+    let result = (guard.token(), world.timer.now() - start < 3 * ROUND_TRIP);
+    world.run(guard.release()).unwrap();
+    result
+}
+
+#[test]
+fn an_idle_counter_ends_in_a_quiet_cluster() {
+    let (mut world, seats, shared) = quiet();
+    world.pass(RETENTION + Duration::from_secs(15));
+    let (token, is_fast) = lock_once(&mut world, &seats[1]);
+    assert!(is_fast && token > shared, "{token} after {shared}");
+}
+
+#[test]
+fn a_counter_ends_although_exclusive_requests_never_pause() {
+    let (mut world, seats, mut last) = quiet();
+    let (observer, end) = (world.observer(), world.timer.now() + RETENTION + Duration::from_secs(5));
+    let mut is_fast = false;
+    while world.timer.now() < end {
+        for node in [&observer, &seats[1]] {
+            let before = last;
+            (last, is_fast) = lock_once(&mut world, node);
+            assert!(last > before, "{last} after {before}");
+        }
+    }
+    assert!(is_fast);
+}
+
+#[test]
+fn a_lock_that_is_still_shared_causes_no_compaction() {
+    let (mut world, seats, _) = quiet();
+    for _ in 0..6 {
+        lock_once(&mut world, &seats[1]);
+        world.pass(RETENTION / 2);
+        share_once(&mut world, &seats[2], "a");
+    }
+    assert_eq!(world.run(seats[0].status()).unwrap().epoch.0, 0);
+}
+
+#[test]
+fn a_lasting_reader_keeps_its_counter_through_one_compaction() {
+    let (mut world, seats, _) = quiet();
+    let reader = world.run(seats[1].lock("a").shared()).unwrap();
+    world.pass(RETENTION * 4);
+    let writer = world.begin(seats[2].lock("a"));
+    world.pass(RETENTION * 2);
+    assert!(!writer.is_done(), "the lock has two holders");
+    assert_eq!(world.run(seats[0].status()).unwrap().epoch.0, 1);
+    drop(reader);
+    world.pass(Duration::from_secs(1));
+    assert!(writer.take().is_ok());
+}
+
 #[test]
 fn each_rule_of_counters_is_needed() {
-    let needs: [(Rule, fn()); 2] = [
+    let needs: [(Rule, fn()); 4] = [
+        (Rule::CountersEndBelowFloor, a_counter_ends_although_exclusive_requests_never_pause),
+        (Rule::CountersOutlastTheirLines, a_lasting_reader_keeps_its_counter_through_one_compaction),
         (Rule::CountersEndBelowFloor, a_counter_above_the_floor_stays),
         (Rule::CountersOutlastTheirLines, a_counter_outlasts_its_holders),
     ];
-    assert_eq!(needs.map(|(rule, test)| Rules::without(rule).fail(test)), [true; 2]);
+    assert_eq!(needs.map(|(rule, test)| Rules::without(rule).fail(test)), [true; 4]);
 }

@@ -18,6 +18,9 @@ use crate::types::Generation;
 const MIN_STEP: usize = 1_024;
 const MAX_STEP: usize = 65_536;
 
+/// The floor exceeds the tickets of a disused counter by this much, because exclusive requests take more until it ends.
+const SPARE_TICKETS: u64 = 10_000;
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Sweep {
@@ -55,6 +58,8 @@ pub(crate) struct Vacant {
     pub(crate) others: usize,
     /// The floor that frees all of `keys`.
     pub(crate) floor: Generation,
+    /// Whether one of `keys` is the counter of a lock that is no longer shared, and slows its exclusive requests.
+    pub(crate) has_disused_counter: bool,
 }
 
 /// Whether a key is vacant as far as this store knows, and nothing refers to it.
@@ -71,6 +76,10 @@ fn floor_needed(record: &KeyRecord) -> Generation {
 fn floor_above_tickets(record: &KeyRecord) -> Option<Generation> {
     let held = record.held();
     record.id().last_ticket(held.generation(), held.entry()?).map(Generation::next)
+}
+
+fn is_disused(cx: &Context, counter: &KeyRecord) -> bool {
+    counter.held().entry().is_some_and(|entry| entry.is_disused(cx.unix_ms(), cx.settings.keep_names_for))
 }
 
 impl Sweep {
@@ -105,7 +114,11 @@ impl Sweep {
             // A lock's counter can be erased once the floor is above its tickets. Until then it counts as vacant.
             let above_tickets = floor_above_tickets(record).filter(|needed| *needed > floor);
             let is_freeable = is_idle(record) || above_tickets.is_some();
-            let needed = above_tickets.unwrap_or_else(|| floor_needed(record));
+            let mut needed = above_tickets.unwrap_or_else(|| floor_needed(record));
+            if above_tickets.is_some() && is_disused(cx, record) {
+                needed = Generation(needed.0.saturating_add(SPARE_TICKETS));
+                self.counting.has_disused_counter = true;
+            }
             self.bytes += if is_freeable { u64::from(record.size()) } else { 0 };
             if !is_freeable {
                 self.counting.others += 1;
