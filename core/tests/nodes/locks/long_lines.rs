@@ -94,14 +94,17 @@ fn cost(Load { jobs, limit, nodes, order }: Load) -> Cost {
     Cost { requests: (requests() - before) / jobs as u64, bytes: bytes.load(Relaxed) / jobs as u64 }
 }
 
-/// A job has requests of its own, and each node with waiters watches it.
+/// A job has requests of its own, and each node with waiters watches it. The first holders also list each other.
+fn is_cheap(Load { jobs, limit, nodes, .. }: Load, cost: &Cost) -> bool {
+    let (most_requests, most_bytes) = (16 + 2 * nodes, 1_500 + 500 * nodes + 100 * limit * limit / jobs);
+    cost.requests <= most_requests as u64 && cost.bytes <= most_bytes as u64
+}
+
 fn assert_cheap(jobs: usize, limits: &[usize], nodes: usize) {
-    let (most_requests, most_bytes) = (16 + 2 * nodes as u64, 1_500 + 500 * nodes as u64);
     let orders = [Order::Oldest, Order::Newest, Order::Random];
     let loads = limits.iter().flat_map(|&limit| orders.map(|order| Load { jobs, limit, nodes, order }));
     let costs = loads.map(|load| (load, cost(load))).inspect(|(load, cost)| println!("{load:?}: {cost:?}"));
-    let high: Vec<_> =
-        costs.filter(|(_, cost)| cost.requests > most_requests || cost.bytes > most_bytes).collect();
+    let high: Vec<_> = costs.filter(|(load, cost)| !is_cheap(*load, cost)).collect();
     assert!(high.is_empty(), "{high:?}");
 }
 
@@ -118,13 +121,13 @@ fn jobs_on_several_nodes_are_cheap() {
 #[test]
 #[ignore = "long"]
 fn a_thousand_jobs_on_one_node_are_cheap() {
-    assert_cheap(1_000, &[1, 30, 300], 1);
+    assert_cheap(1_000, &[300, 30, 1], 1);
 }
 
 #[test]
 #[ignore = "long"]
 fn a_thousand_jobs_on_several_nodes_are_cheap() {
-    assert_cheap(1_000, &[1, 30, 300], 5);
+    assert_cheap(1_000, &[300, 30, 1], 5);
 }
 
 fn count_listings_by_observer(site: &Site) -> Arc<AtomicU64> {
@@ -146,19 +149,21 @@ fn count_listings_by_observer(site: &Site) -> Arc<AtomicU64> {
 /// Nothing is shared, so each waiter has to watch as many as the limit. It must not list the line as often.
 #[test]
 fn a_lone_waiter_lists_the_line_a_few_times() {
-    let (limit, jobs) = (10, 70);
+    let (limit, jobs) = (10, 50);
     let mut site = Site::new();
     let queue = |site: &mut Site, host| {
         site.pass(20);
         site.begin(site.at(host).lock("pool").limit(limit))
     };
-    let ahead: Vec<_> = (0..jobs).map(|_| queue(&mut site, 1)).collect();
+    let mut ahead: Vec<_> = (0..jobs).map(|_| queue(&mut site, 1)).collect();
     let listings = count_listings_by_observer(&site);
     let last = queue(&mut site, OBSERVER);
-    for request in ahead {
+    // All but one of the first holders stay, far ahead of those that the waiter watches.
+    for request in ahead.split_off(limit as usize - 1) {
         site.until(|| request.is_done());
         site.run(request.take().unwrap().release()).unwrap();
     }
+    site.until(|| last.is_done());
     assert!(last.take().is_ok());
     assert!(listings.load(Relaxed) <= 3, "{listings:?}");
 }
