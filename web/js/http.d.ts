@@ -1,7 +1,8 @@
 import type { Disposes, EraseReport, Expiry, ListOptions, MaybeStale, SlidingOptions } from "./types/cluster.js";
+import type { LeaveOptions } from "./types/cluster.js";
 import type { Resets } from "./types/reset.js";
 
-export type { Expiry };
+export type { Expiry, LeaveOptions };
 
 /** A key: most are strings. */
 export type Key = unknown;
@@ -153,7 +154,7 @@ export interface LockOptions extends HoldOptions {
 export interface Held {
   /** Higher for each holder. What the lock protects should refuse lower tokens than it has seen. */
   readonly fencingToken: number;
-  /** Aborted when the lock is lost. */
+  /** Aborted when the lock is lost, and by `leave({ drain })` while it is still held. */
   readonly signal: AbortSignal;
   /** The `id` of its session. */
   readonly session: string;
@@ -283,6 +284,7 @@ export interface Client extends Disposes {
     quota_bytes?: number;
   }>;
   /** Ends calls, watches and renewals. Releases locks and leaderships, except those with a `ttl` or `session`. */
+  leave(options?: LeaveOptions): Promise<void>;
   leave(): Promise<void>;
 }
 

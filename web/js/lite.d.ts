@@ -1,11 +1,11 @@
 import type { Election as FullElection, PaxosError, State } from "./paxoskv.js";
 import type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds } from "./paxoskv.js";
-import type { Disposes, HeldLock, QuorumOptions, Revised, TimedOptions, Version } from "./paxoskv.js";
+import type { Disposes, HeldLock, LeaveOptions, QuorumOptions, Revised, TimedOptions, Version } from "./paxoskv.js";
 import type { Handler, JoinOptions as FullOptions, Presence, ServeOptions } from "./paxoskv.js";
 import type { DatabaseKey } from "./types/globals.js";
 
 export type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds, Revised, State, Version };
-export type { HeldLock, QuorumOptions, TimedOptions };
+export type { HeldLock, LeaveOptions, QuorumOptions, TimedOptions };
 export type { Handler, LeaderCallOptions, Leading, ListedMember, Member, Presence, ServeOptions } from "./paxoskv.js";
 export { PaxosError } from "./paxoskv.js";
 
@@ -114,6 +114,7 @@ export interface Cluster extends Disposes {
   messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
 
   /** Leaves: what this tab holds is free. A page that is left does this by itself. */
+  leave(options?: LeaveOptions): Promise<void>;
   leave(): Promise<void>;
 }
 

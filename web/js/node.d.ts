@@ -1,4 +1,4 @@
-import type { CallOptions, Cluster, Milliseconds, TimedOptions } from "./types/cluster.js";
+import type { CallOptions, Cluster, LeaveOptions, Milliseconds, TimedOptions } from "./types/cluster.js";
 
 export * from "./types/cluster.js";
 
@@ -55,6 +55,7 @@ export interface Instance extends Cluster {
    * Releases this instance's locks, and gives its seat to a spare if one has caught up. The process can then exit. Call
    * it on `SIGTERM`.
    */
+  leave(options?: LeaveOptions): Promise<void>;
   leave(): Promise<void>;
 }
 

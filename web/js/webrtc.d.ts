@@ -1,4 +1,4 @@
-import type { CallOptions, Cluster, Iteration, Milliseconds, TimedOptions } from "./types/cluster.js";
+import type { CallOptions, Cluster, Iteration, LeaveOptions, Milliseconds, TimedOptions } from "./types/cluster.js";
 import type { StorageHook } from "./types/hooks.js";
 import type { JoinOptions } from "./types/join.js";
 import type { Presence } from "./types/presence.js";
@@ -156,7 +156,8 @@ export interface Room extends Cluster {
    * tab, the call empties the seat for any observer.
    */
   replace(seat: number, options?: TimedOptions): Promise<void>;
-  /** Ends this member at once, and resolves when its seat has moved, or after 10 to 30 s without progress. */
+  /** Ends this member after any `drain`. Resolves when its seat has moved, or after 10 to 30 s without progress. */
+  leave(options?: LeaveOptions): Promise<void>;
   leave(): Promise<void>;
   /**
    * Starts a new room, with a new ticket, from all reachable copies of a room that has no quorum, and leaves the old

@@ -19,8 +19,11 @@ export function warnIgnored(what, why) {
  *
  * @param {any} options
  * @param {string} why
+ * @param {string} [except] An option that does have an effect.
  */
-export function warnAllIgnored(options, why) {
+export function warnAllIgnored(options, why, except) {
   if (tagOf(options) !== "Object" || Object.getPrototypeOf(Object.getPrototypeOf(options) ?? Object.prototype)) return;
-  for (const name of Object.keys(options)) if (isGiven(options[name])) warnIgnored(`options.${name}`, why);
+  for (const name of Object.keys(options)) {
+    if (name !== except && isGiven(options[name])) warnIgnored(`options.${name}`, why);
+  }
 }

@@ -12,6 +12,7 @@ import { warn } from "./warn.js";
 /**
  * @typedef {object} Host An entry's election.
  * @property {AbortSignal} leaving
+ * @property {import("./drain.js").Drain} drain
  * @property {(options: ServeOptions) => Promise<Held>} campaign
  * @property {(held: Held, signal: AbortSignal) => AbortSignal} untilEnded Adds a loss or a release to a signal.
  * @property {(held: Held, signal: AbortSignal) => AsyncIterable<Message>} requests
@@ -65,7 +66,7 @@ export class Server {
     if (typeof handler !== "function") throw invalid("serve: expected a function");
     if (this.#stopped?.aborted === false) throw invalid("serve: this election already has a handler; stop that first");
     const stop = new AbortController();
-    this.#stopped = anySignal(stop.signal, options.signal, this.#host.leaving);
+    this.#stopped = anySignal(stop.signal, options.signal, this.#host.leaving, this.#host.drain.signal);
     this.#run(handler, options, this.#stopped).catch((error) => (stop.abort(), throwUncaught(error)));
     return () => stop.abort();
   }
@@ -96,22 +97,24 @@ export class Server {
 
   /** @type {(held: Held, handler: Handler, options: ServeOptions, served: AbortSignal) => Promise<void>} */
   async #lead(held, handler, { onLead, concurrent }, served) {
-    const [over, abandoned] = [new AbortController(), new AbortController()];
+    const [over, abandoned, { drain }] = [new AbortController(), new AbortController(), this.#host];
     const signal = this.#host.untilEnded(held, anySignal(served, over.signal));
     if (signal.aborted) return;
     const leadership = { fencingToken: held.fencingToken, signal, release: () => (over.abort(), held.release()) };
-    const start = async () => onLead?.(leadership);
+    const start = () => drain.call(held, () => onLead?.(leadership));
     const fail = (/** @type {unknown} */ error) => signal.aborted || (throwUncaught(error), over.abort());
     try {
       await unlessAborted(start().catch(fail), signal);
       for await (const request of this.#host.requests(held, signal)) {
         if (signal.aborted) return void request.answer({ [LOST]: true }).catch(ignore);
-        const answered = answer(request, () => handler(request.data, leadership), abandoned.signal);
+        const handle = () => handler(request.data, leadership);
+        const answered = drain.call(held, () => answer(request, handle, abandoned.signal));
         if (!concurrent) await unlessAborted(answered, signal);
       }
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
+      if (drain.signal.aborted) await drain.idle(held);
       // A member that leaves needs no timer: its callers notice that by themselves.
       sleep(GRACE, this.#host.leaving).then(() => abandoned.abort(), ignore);
     }

@@ -114,8 +114,10 @@ class Client {
     return call(this.#nodes, { method: "GET", path: "/v1/status" }, read("status", options, this.#nodes.strict));
   }
 
-  leave(options) {
-    warnAllIgnored(options, "leave takes no options");
+  async leave(options) {
+    warnAllIgnored(options, "leave takes only drain", "drain");
+    const draining = this.#nodes.drain.beforeLeave(options);
+    if (draining) await draining;
     return this.#nodes.leave();
   }
 

@@ -24,6 +24,12 @@ import { afterWithdrawal, finish } from "./withdrawals.js";
  * @typedef {ReturnType<typeof claimOf> & { body?: string, isUnanswered?: boolean }} Claim
  */
 
+/**
+ * `isOver` is whether it was released or detached. Unlike `held.signal`, `expiry` is not aborted by a drain.
+ *
+ * @typedef {import("../common/drain.js").Grant & { held: Holding, isOver(): boolean, expiry: AbortSignal }} Acquired
+ */
+
 /** In milliseconds: the default wait, and the shortest for which a node queues a request. */
 const WAIT = 3_600_000;
 const QUEUES = 1000;
@@ -170,13 +176,17 @@ async function request(nodes, claim, place, options) {
   }
 }
 
+/** @type {typeof take} */
+const acquire = (nodes, claim, options) =>
+  nodes.drain.acquire(claim.what, options.signal, (signal) => take(nodes, claim, { ...options, signal }));
+
 /**
  * @param {Nodes} nodes
  * @param {Claim} claim
  * @param {LockOptions} options
- * @returns {Promise<{ held: Holding, isOver: () => boolean }>} `isOver`: whether it was released or detached.
+ * @returns {Promise<Acquired>}
  */
-async function acquire(nodes, claim, options) {
+async function take(nodes, claim, options) {
   if (options.session !== undefined && options.ttl !== undefined) throw invalid("give either ttl or session, not both");
   const through = await options.session;
   let signal = through instanceof Session ? through.signal : undefined;
@@ -198,6 +208,8 @@ async function acquire(nodes, claim, options) {
     renewals?.stop();
     return session;
   };
+  /** @type {Promise<unknown> | undefined} */
+  let released;
   /** @param {unknown} [unused] */
   const release = async (unused) => {
     warnAllIgnored(unused, "release takes no options");
@@ -209,7 +221,7 @@ async function acquire(nodes, claim, options) {
       const path = claim.path + query({ ...claim.parameters, session: detach(), ...named });
       return insist(nodes, session, "DELETE", path, { ttl, timeout });
     };
-    await (sent && !isSeen ? releaseOwn(send, byToken) : send(byToken)).catch(ignoreAbsent);
+    await (released = (sent && !isSeen ? releaseOwn(send, byToken) : send(byToken)).catch(ignoreAbsent));
   };
   try {
     if (isOwn && id) throw new HttpError({ code: "Unsupported", detail: "the node ignores `session`: upgrade it" });
@@ -230,9 +242,13 @@ async function acquire(nodes, claim, options) {
   }
   const isOver = () => over.signal.aborted;
   const dispose = async () => (isOver() ? undefined : release());
+  /** @type {any} */
   const held = { fencingToken: token, session, signal, release, detach, [DISPOSE]: dispose };
   Object.defineProperty(held, "session", { get: () => ((isSeen = true), session), enumerable: true });
-  return { held: /** @type {any} */ (lacking(held, { iterations: ["messages"] })), isOver };
+  const ended = either(over.signal, signal);
+  const settle = () => (ended.aborted ? released : release());
+  const grant = { isOver, expiry: signal, ended, lost: ended, release: settle };
+  return { ...grant, held: lacking(held, { iterations: ["messages"] }) };
 }
 
 /**
@@ -278,15 +294,15 @@ export async function lock(nodes, name, options, task) {
     if (!ifAvailable || error?.code !== "Taken" || isOwn) throw error;
   });
   if (!acquired) return task(null);
-  const { held, isOver } = acquired;
+  const { held, isOver, expiry } = acquired;
   try {
-    const result = await task(Object.assign(held, { name, mode }));
-    if (!isOver()) held.signal.throwIfAborted();
+    const result = await nodes.drain.call(held, () => task(Object.assign(held, { name, mode })));
+    if (!isOver()) expiry.throwIfAborted();
     return result;
   } finally {
     // A failed release matters only if the session is still renewed. Otherwise the lock expires.
     const report = (/** @type {HttpError} */ { code, message, status }) => {
-      if (options.session === undefined || held.signal.aborted) return;
+      if (options.session === undefined || expiry.aborted) return;
       const detail = `cannot release ${claim.what} after its task, so close the session: ${message}`;
       throw new HttpError({ code, detail }, status, true);
     };

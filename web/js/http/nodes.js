@@ -6,6 +6,7 @@
 // A renewal also goes to the next node after an eighth of the TTL, or 2 s if that is less. While a call has time left,
 // the other nodes get up to a minute to report that they are ready.
 
+import { Drain } from "../common/drain.js";
 import { after } from "../common/sleep.js";
 import { unlessAborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
@@ -33,6 +34,7 @@ const left = () => new HttpError({ code: "Closed", detail: "this client has left
 
 export class Nodes {
   hasLeft = false;
+  drain = new Drain((code, detail) => new HttpError({ code, detail }));
   #addresses;
   #contacts;
   /** @type {Record<string, string>} */

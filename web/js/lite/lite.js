@@ -3,6 +3,7 @@
 
 import { UNSUPPORTED, noOptions } from "./warnings.js";
 import { DISPOSE } from "../common/dispose.js";
+import { Drain } from "../common/drain.js";
 import { known } from "./options.js";
 import { warn } from "../common/warn.js";
 import { Hold } from "./lite_lock.js";
@@ -74,6 +75,7 @@ const ends = new WeakMap();
 class Cluster {
   #membership;
   #presence;
+  #drain = new Drain();
   /** The signals of the updates that take their own turns. */
   #retries = new WeakSet();
   /** Keeps Vue from wrapping it in a proxy, through which private fields cannot be read. */
@@ -108,7 +110,9 @@ class Cluster {
   }
 
   async leave(options) {
-    noOptions(options);
+    noOptions(options, "drain");
+    const draining = this.#drain.beforeLeave(options);
+    if (draining) await draining;
     this.#membership.leave();
   }
 
@@ -303,16 +307,23 @@ class Cluster {
       throw invalid('options.steal: cannot be used with ifAvailable or mode: "shared"');
     }
     if (typeof task !== "function") throw invalid("lock: expected a function");
-    const held = await this.#take(id, copied(by), how);
+    const { held, lost } = (await this.#acquire(`the lock "${name}"`, id, copied(by), how)) ?? {};
     if (!held) return task(null);
     try {
-      const result = await task(held);
-      held.signal.throwIfAborted();
+      const result = await this.#drain.call(held, () => task(held));
+      lost.throwIfAborted();
       return result;
     } finally {
       await held.release();
       await restored;
     }
+  }
+
+  #acquire(what, id, value, how) {
+    return this.#drain.acquire(what, how.signal, async (signal) => {
+      const held = await this.#take(id, value, { ...how, signal });
+      return held && { held, lost: held.signal, ended: ends.get(held), release: held.release };
+    });
   }
 
   /** Waits for a Web Lock, and puts the record that has the fencing token. */
@@ -384,10 +395,12 @@ class Cluster {
     const id = ["election", text(name, "name")];
     let office;
     const campaign = async (value, options) => {
-      return (office = await this.#take(id, copied(value), known(options, "timeout steal")));
+      const [copy, how] = [copied(value), known(options, "timeout steal")];
+      return (office = (await this.#acquire(`the leadership of "${name}"`, id, copy, how)).held);
     };
     const server = new Server({
       leaving: this.#membership.over,
+      drain: this.#drain,
       campaign: ({ value = null, signal }) => campaign(value, { signal }),
       untilEnded: (held, signal) => anySignal(signal, ends.get(held)),
       requests: (held, signal) => held.messages({ signal }),

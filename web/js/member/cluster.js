@@ -8,6 +8,7 @@ import { bindMethods } from "../common/bound.js";
 import { checkOnRead } from "../common/checked_signal.js";
 import { clock } from "../common/clock.js";
 import { DISPOSE } from "../common/dispose.js";
+import { Drain } from "../common/drain.js";
 import { encode } from "../common/encode.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
@@ -78,6 +79,7 @@ export class Cluster extends Handle {
   constructor(tab) {
     super();
     this.#tab = tab;
+    tab.drain ??= new Drain();
     tabs.set(this, tab);
     bindMethods(this);
   }
@@ -226,8 +228,8 @@ export class Cluster extends Handle {
   async register(given, value, options) {
     const [name, item, checked] = [text(given, "name"), encode(value), read("register", options, HELD)];
     const take = fromCluster(this.#tab, checked, (core, timeout) => core.register(name, item, timeout));
-    const owner = await hold(this.#tab, take, { ...checked, value: item });
-    return owner?.held;
+    const wait = (signal) => hold(this.#tab, take, { ...checked, signal, value: item });
+    return (await this.#tab.drain.acquire(`the name "${name}"`, checked.signal, wait))?.held;
   }
 
   async whereis(name, options) {
@@ -343,7 +345,9 @@ export class Cluster extends Handle {
   }
 
   async leave(options) {
-    warnAllIgnored(options, "leave takes no options");
+    warnAllIgnored(options, "leave takes only drain", "drain");
+    const draining = this.#tab.drain.beforeLeave(options);
+    if (draining) await draining;
     this.#tab.leave();
     await this.#tab.closed;
   }
@@ -382,12 +386,13 @@ class Election extends Handle {
       if (ttl) await markServed(cluster, name, signal);
       return this.#campaign(value, { ttl, signal });
     };
-    const requests = (held, signal) => requestsOf(cluster, name, held, signal);
     const ended = (held) => this.#offices.find((office) => office.held === held)?.ended ?? AbortSignal.abort();
+    const requests = (held, signal) => requestsOf(cluster, name, held, signal, ended(held), this.#tab.drain.signal);
     // Reading `held.signal` looks at the clock, which a tab that was busy or asleep needs.
     const untilEnded = (held, signal) =>
       checkOnRead(anySignal(signal, held.signal, ended(held)), () => held.signal.aborted);
-    this.#server = new Server({ leaving: this.#tab.leaving, campaign, untilEnded, requests });
+    const { leaving, drain } = this.#tab;
+    this.#server = new Server({ leaving, drain, campaign, untilEnded, requests });
     bindMethods(this, true);
   }
 
@@ -403,7 +408,8 @@ class Election extends Handle {
     const [item, checked] = [encode(value), read("campaign", options, `steal ${HELD}`)];
     const prepare = (core, timeout) => core.campaign(this.#name, item, timeout, checked.steal ?? false);
     const take = fromCluster(this.#tab, checked, prepare);
-    const owner = await hold(this.#tab, take, { ...checked, value: item });
+    const wait = (signal) => hold(this.#tab, take, { ...checked, signal, value: item });
+    const owner = await this.#tab.drain.acquire(`the leadership of "${this.#name}"`, checked.signal, wait);
     this.#offices = [...this.#offices.filter((office) => this.#tab.holdings.has(office)), owner];
     return owner?.held;
   }

@@ -35,10 +35,12 @@ export async function lock(tab, given, options, task) {
   if (limit && (steal || asked === "shared")) throw invalid('lock: limit cannot be used with steal or mode: "shared"');
   const mode = limit > 1 ? "shared" : asked;
   const request = { name, mode, limit, by, ifAvailable, steal, tenure };
-  const owner = await (tab.plan.queues ? queueUp : askCluster)(tab, request, { ...timed, session, value: name + by });
+  const take = tab.plan.queues ? queueUp : askCluster;
+  const wait = (signal) => take(tab, request, { ...timed, signal, session, value: name + by });
+  const owner = await tab.drain.acquire(`the lock "${name}"`, timed.signal, wait);
   if (!owner) return task(null);
   try {
-    const result = await task(Object.assign(owner.held, { name, mode }));
+    const result = await tab.drain.call(owner.held, () => task(Object.assign(owner.held, { name, mode })));
     owner.check();
     return result;
   } finally {

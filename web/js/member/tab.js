@@ -33,6 +33,8 @@ export class Tab {
   queue;
   /** @type {SiteData | undefined} */
   siteData;
+  /** @type {import("../common/drain.js").Drain} Set by its `Cluster`. */
+  drain;
   /** @type {Room | undefined} */
   #room;
   /** Set once the page was left. Resolves if it is restored. */
@@ -203,6 +205,8 @@ export class Tab {
   fail = async (error) => {
     // A node that has failed refuses calls a few microtasks before the tab learns why.
     if (error?.code === "Closed" && !this.leaving.aborted) await clock.sleep(0, this.leaving);
+    // The application may not expect a drain. If it retries at once, it must not starve the rest of the leaving.
+    else if (error?.code === "Closed" && this.drain?.signal.aborted) await clock.sleep(0);
     if (isAboutLimit(error)) await addCause(this.node?.core, error);
     if (this.#restored) await this.#restored;
     throw this.#explain(error);

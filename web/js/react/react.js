@@ -204,6 +204,8 @@ async function campaign(election, value, ttl, unmounted, setHeld) {
     }
     if (unmounted.aborted) return held.release();
     setHeld(undefined);
+    // A drain aborts the signal too, and waits for this.
+    held.release().catch(() => {});
   }
 }
 

@@ -1,6 +1,7 @@
 // The option `rejoin`: a series of members of one cluster, each of which replaces the one before.
 
 import { DISPOSE } from "../common/dispose.js";
+import { drainTime } from "../common/drain.js";
 import { PaxosError, closed, ignore, messageOf, throwUncaught } from "../common/errors.js";
 import { sleep } from "../common/sleep.js";
 import { Changes, firstAborted, unlessAborted } from "../common/waiting.js";
@@ -89,6 +90,8 @@ export class Membership {
   }
 
   async leave(/** @type {unknown} */ options) {
+    // A call that is refused must not end the rejoining.
+    drainTime(options);
     this.#hasQuit ||= !this.over.aborted;
     this.#over.abort(closed());
     await Reflect.apply(this.member.cluster.leave, undefined, [options]);

@@ -290,6 +290,16 @@ export interface Message<T = unknown> {
   answer(answer: unknown): Promise<void>;
 }
 
+/** For `leave`. Its overload without parameters lets it be an event listener. */
+export interface LeaveOptions {
+  /**
+   * Lets holders finish first, for at most this long, which may be `Infinity`. Requests for locks, leaderships and
+   * names reject with `Closed`. Each holder's `signal` is aborted, but it keeps what it holds until its callback has
+   * finished or it calls `release`. Other calls work meanwhile.
+   */
+  drain?: Milliseconds | undefined;
+}
+
 /** A lock, an office or a name, until it is released or lost. */
 export interface Held extends Disposes {
   /**
@@ -299,7 +309,8 @@ export interface Held extends Disposes {
   readonly fencingToken: number;
   /**
    * Aborted when it is lost, with a `PaxosError` of code `LeaseEnded`: before another node can be granted the same, unless it is stolen. A
-   * page that the browser freezes loses it just before, unless it has a TTL.
+   * page that the browser freezes loses it just before, unless it has a TTL. `leave({ drain })` aborts it with
+   * `Closed`, while it is still held.
    */
   readonly signal: AbortSignal;
   /**
@@ -567,5 +578,6 @@ export interface Cluster extends Disposes {
    * Leaves: sessions end, locks and the seat are released. A page that is left does this by itself. TTL sessions and
    * what they hold remain until they expire. Open watches end, and pending calls and listings reject with `Closed`.
    */
+  leave(options?: LeaveOptions): Promise<void>;
   leave(): Promise<void>;
 }

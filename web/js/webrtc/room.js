@@ -1,6 +1,7 @@
 // The handle of a room. `webrtc.d.ts` documents it.
 
 import { clock } from "../common/clock.js";
+import { drainTime } from "../common/drain.js";
 import { PaxosError, invalid } from "../common/errors.js";
 import { read, seatNumber } from "../common/options.js";
 import { anySignal } from "../common/signals.js";
@@ -134,7 +135,9 @@ export class Room extends Cluster {
   }
 
   /** @param {unknown} [options] */
-  leave(options) {
+  async leave(options) {
+    // A call that is refused changes nothing.
+    drainTime(options);
     this.#seating.handsOver = true;
     return super.leave(options);
   }

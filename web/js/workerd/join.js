@@ -24,6 +24,8 @@ export async function join(name, given) {
   const [leave, statuses] = [tab.leave.bind(tab), tab.statuses.bind(tab)];
   tab.leave = (reason) => (checkOwner(), leave(reason));
   tab.statuses = (signal) => (checkOwner(), statuses(signal));
+  const beforeLeave = tab.drain.beforeLeave.bind(tab.drain);
+  tab.drain.beforeLeave = (options) => (checkOwner(), beforeLeave(options));
   countUntil(cluster.closed);
   return cluster;
 }

@@ -93,9 +93,15 @@ test("a cluster cannot be shared among requests", async () => {
   const { probe } = await threeObjects({ date: "2025-01-01" });
   assert.match(await probe.do("inGlobalScope"), /call join in each/);
   assert.equal((await probe.do("cached")).won, true);
-  for (const action of ["cached", "leaveCached", "followCached"]) {
+  for (const action of ["cached", "leaveCached", "drainCached", "followCached"]) {
     await assert.rejects(probe.do(action), /Refused: .*call join in each/, action);
   }
+});
+
+test("a drain lets a holder finish", async () => {
+  const { probe } = await threeObjects();
+  assert.deepEqual(await probe.do("drain"), ["Closed", ["door"]]);
+  assert.equal(await probe.do("lock"), 1);
 });
 
 test("members that never leave cause one warning", async () => {

@@ -136,6 +136,7 @@ const ACTIONS = {
   inGlobalScope: () => inGlobalScope,
   cached: async (env) => (cached ??= await join("default", optionsOf(env))).put("cached", 1),
   leaveCached: () => Promise.race([cached.leave(), sleep(10_000)]),
+  drainCached: () => cached.leave({ drain: 10_000 }),
   followCached: () => cached.statuses().next(),
   fill: joined(fill),
   check: joined(check),
@@ -170,6 +171,16 @@ const ACTIONS = {
 
   lock: joined((cluster) => cluster.lock("door", (held) => held.fencingToken)),
   detach: joined((cluster, ttl) => cluster.lock("door", { ttl }, (held) => (held.detach(), held.fencingToken))),
+
+  /** Resolves to who holds the lock after its holder was told to stop. */
+  drain: joined(async (cluster) => {
+    const task = async ({ signal }) => {
+      cluster.leave({ drain: 600_000 });
+      await sleep(50);
+      return [signal.reason.code, (await cluster.query()).held.map(({ name }) => name)];
+    };
+    return (await Promise.all([cluster.lock("door", task), cluster.closed]))[0];
+  }),
 
   /** Computes for longer than its lock's TTL. */
   compute: joined(async (cluster, ttl) => {

@@ -254,6 +254,40 @@ export async function presenceAndMessagesOutliveBack(join) {
   await reading;
 }
 
+export async function drainLetsHoldersFinish(join) {
+  for (const rejoin of [false, true]) {
+    const [cluster, other] = [await join({ rejoin }), await join()];
+    let [held, finish];
+    const job = cluster.lock("job", (given) => new Promise((done) => ([held, finish] = [given, done])));
+    const leading = await cluster.election("chair").campaign(1);
+    await until(() => held);
+    same((await failure(cluster.leave({ drain: "soon" }))).code, "InvalidArgument");
+    const waiter = failure(cluster.lock("job", never));
+    const left = cluster.leave({ drain: Infinity });
+    same([held.signal.reason.code, leading.signal.reason.code, (await waiter).code], ["Closed", "Closed", "Closed"]);
+    same((await failure(cluster.lock("free", never))).code, "Closed");
+    same(await other.lock("job", { ifAvailable: true }, Boolean), false);
+    finish("done");
+    same([await job, await other.lock("job", Boolean)], ["done", true]);
+    await cluster.set("last", rejoin);
+    same((await other.election("chair").leader()).value, 1);
+    await Promise.all([leading.release(), left]);
+    same((await failure(cluster.get("last"))).code, "Closed");
+  }
+}
+
+export async function leavingNamesTheLocksThatItTakes(join) {
+  const [warnings, { warn }] = [[], console];
+  console.warn = (text) => warnings.push(text);
+  for (const [name, options] of [["plain"], ["late", { drain: 20 }]]) {
+    const cluster = await join();
+    await new Promise((taken) => cluster.lock(name, () => new Promise(taken)));
+    await cluster.leave(options);
+    same(warnings.splice(0).filter((text) => text.includes(`"${name}"`) && text.includes("drain")).length, 1);
+  }
+  console.warn = warn;
+}
+
 /** Runs one scenario in a cluster of its own, and resolves to the errors that nobody has caught. */
 export async function run(scenario, entry) {
   const load = (file) => import(`${location.origin}/pkg/${file}`);

@@ -53,6 +53,14 @@ export async function useHttp(cluster: http.Client, declared: http.LockOptions) 
   await cluster.put("k", 1, { expiresIn: "10s", until: new Date() });
 }
 
+export async function drain(...members: [ws.Cluster, lite.Cluster, http.Client, webrtc.Room, node.Instance]) {
+  for (const member of members) await member.leave({ drain: 1000 });
+  const listeners: ((event: Event) => unknown)[] = members.map(({ leave }) => leave);
+  // @ts-expect-error a drain needs a time
+  await members[0].leave({ drain: true });
+  return listeners;
+}
+
 export async function useInstance() {
   // @ts-expect-error an instance needs its peers
   await node.join("jobs", { secret: process.env.SECRET });
