@@ -40,6 +40,11 @@ export interface InstanceOptions extends CallOptions {
   quota?: number | undefined;
   /** Makes open watches throw `Closed` after `leave()`. */
   throwOnLeave?: boolean | undefined;
+  /**
+   * Calls `leave({ drain })` on `SIGTERM` and `SIGINT`, with this time, or with 10 s for `true`. The signal then ends
+   * the process, unless the application has its own listener for it. Only for the main thread.
+   */
+  leaveOnSignal?: boolean | Milliseconds | undefined;
 }
 
 /** A member of the cluster. Its calls are the same whether it holds a seat, is a spare or only observes. */
@@ -52,8 +57,8 @@ export interface Instance extends Cluster {
    */
   ready(options?: TimedOptions): Promise<void>;
   /**
-   * Releases this instance's locks, and gives its seat to a spare if one has caught up. The process can then exit. Call
-   * it on `SIGTERM`.
+   * Releases this instance's locks, and gives its seat to a spare if one has caught up. The process can then exit. On
+   * `SIGTERM`, call it with `drain`, or join with `leaveOnSignal`.
    */
   leave(options?: LeaveOptions): Promise<void>;
   leave(): Promise<void>;

@@ -23,7 +23,7 @@ const task = cron.schedule("* * * * * *", report, { name: "report", distributed:
 for (const signal of ["SIGINT", "SIGTERM"]) {
   process.once(signal, async () => {
     await task.stop();
-    await cluster.leave();
+    await cluster.leave({ drain: 10_000 });
   });
 }
 cluster.closed.then(() => task.stop());

@@ -4,6 +4,7 @@ import { join } from "paxoskv/ws";
 
 const [, , name, seat, data, ...nodes] = process.argv;
 const cluster = await join(name, { ws: nodes, seat: Number(seat), ...(data === "-" ? { memory: true } : { data }) });
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => cluster.leave({ drain: 10_000 }));
 
 for await (const { quorum } of cluster.statuses()) if (quorum) break;
 console.log(`seat ${cluster.seat} is up`);

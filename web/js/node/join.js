@@ -1,5 +1,7 @@
 // `join` for the instances of an application in Node, Deno or Bun.
 
+import { isMainThread } from "node:worker_threads";
+
 import { clock } from "../common/clock.js";
 import { PaxosError, invalid } from "../common/errors.js";
 import { read, text } from "../common/options.js";
@@ -10,13 +12,17 @@ import { SIZE, makePlan } from "../member/plan.js";
 import { start } from "../member/start.js";
 import * as wasm from "./glue.js";
 import { Host } from "./host.js";
+import { leaveOnSignal } from "./signals.js";
 
 const OPTIONS =
   "peers secret data memory listen clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
-  "maxValue quota throwOnLeave timeout signal";
+  "maxValue quota throwOnLeave leaveOnSignal timeout signal";
 
 /** In bytes. Rewriting a larger store could block the event loop for longer than its locks survive. */
 const MAX_DEFAULT_QUOTA = 64 << 20;
+
+/** The drain of `leaveOnSignal: true`, in milliseconds. */
+const DRAIN = 10_000;
 
 /** @param {unknown} value */
 const isText = (value) => typeof value === "string";
@@ -29,6 +35,13 @@ const KINDS = {
   listen: {
     expected: "host:port, such as 0.0.0.0:7401",
     read: (/** @type {unknown} */ address) => (isText(address) ? address : undefined),
+  },
+  leaveOnSignal: {
+    expected: "true, false, or the time for the drain in milliseconds",
+    read(/** @type {unknown} */ given) {
+      if (typeof given === "boolean") return given && DRAIN;
+      return typeof given === "number" && given >= 0 ? given : undefined;
+    },
   },
 };
 
@@ -70,12 +83,21 @@ export async function join(name, given) {
       await host.prepare();
       signals.forEach((signal) => signal?.throwIfAborted());
       const makeSpare = (/** @type {import("../member/tab.js").Tab} */ tab) => host.attach(tab);
-      return new Instance(await start({ ...plan, isSpare: true, makeSpare }, signals));
+      const instance = new Instance(await start({ ...plan, isSpare: true, makeSpare }, signals));
+      if (typeof options.leaveOnSignal === "number") drainOnSignal(instance, options.leaveOnSignal);
+      return instance;
     } catch (error) {
       await host.close();
       throw error;
     }
   });
+}
+
+/** @type {(instance: Instance, time: number) => void} */
+function drainOnSignal(instance, time) {
+  const tab = tabOf(instance);
+  const leave = () => (tab.leave(), tab.closed);
+  leaveOnSignal({ drain: () => tab.drain.beforeLeave({ drain: time }), leave, closed: tab.closed });
 }
 
 /** @param {any} given */
@@ -84,6 +106,9 @@ function readOptions(given) {
   if (!options.peers) throw invalid(`options.peers: expected ${KINDS.peers.expected}`);
   if (options.memory && options.data !== undefined) throw invalid("options.data: cannot be used with `memory`");
   if (options.data === "") throw invalid("options.data: expected a directory");
+  if (typeof options.leaveOnSignal === "number" && !isMainThread) {
+    throw invalid("options.leaveOnSignal: a worker gets no signals; have the main thread tell it to leave({ drain })");
+  }
   const endless = ["autoReplace", "sessionGrace", "suspendAfter", "peerTimeout", "heartbeat"];
   const refused = endless.find((option) => given[option] === Infinity);
   if (refused) throw invalid(`options.${refused}: expected at most a day, in milliseconds`);

@@ -32,6 +32,7 @@ test("wrong options name their remedy", LIMIT, async (t) => {
     [{ listen: "0.0.0.0:0", secret: undefined }, "InvalidArgument", /options.secret: required/],
     [{ listen: "7401" }, "InvalidArgument", /options.listen: expected host:port/],
     [{ seat: 1 }, "InvalidArgument", /not an option/],
+    [{ leaveOnSignal: "SIGTERM" }, "InvalidArgument", /options.leaveOnSignal: expected true, false, or the time/],
     [{ memory: true }, "InvalidArgument", /cannot be used with `memory`/],
     [{ maxValue: 1 }, "InvalidArgument", /max_value/],
     [{ data: `${options.data}/file` }, "Storage", /cannot use .*file/],
