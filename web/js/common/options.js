@@ -79,6 +79,7 @@ const KINDS = {
   value: ANY,
   concurrent: FLAG,
   onLead: kind("a function", (value) => typeof value === "function"),
+  work: kind("a function", (value) => typeof value === "function"),
   // Seats.
   with: SEAT,
   // Joining.

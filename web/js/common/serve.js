@@ -2,7 +2,7 @@
 
 import { PaxosError, ignore, invalid, messageOf, throwUncaught } from "./errors.js";
 import { anySignal } from "./signals.js";
-import { sleep } from "./sleep.js";
+import { after, sleep } from "./sleep.js";
 import { unlessAborted } from "./waiting.js";
 import { warn } from "./warn.js";
 
@@ -11,6 +11,7 @@ import { warn } from "./warn.js";
 
 /**
  * @typedef {object} Host An entry's election.
+ * @property {string} name
  * @property {AbortSignal} leaving
  * @property {import("./drain.js").Drain} drain
  * @property {(options: ServeOptions) => Promise<Held>} campaign
@@ -24,6 +25,9 @@ const LOST = "paxoskv.lost";
 
 /** How long a handler can still answer after its leadership has ended, in milliseconds. */
 const GRACE = 1_000;
+
+/** How long `onLead` may delay calls without a warning, in milliseconds. */
+const SLOW_START = 3_000;
 
 /** The errors of a campaign that a later one would get too. */
 const PERMANENT = ["InvalidArgument", "TooLarge", "Unsupported"];
@@ -96,15 +100,19 @@ export class Server {
   }
 
   /** @type {(held: Held, handler: Handler, options: ServeOptions, served: AbortSignal) => Promise<void>} */
-  async #lead(held, handler, { onLead, concurrent }, served) {
-    const [over, abandoned, { drain }] = [new AbortController(), new AbortController(), this.#host];
+  async #lead(held, handler, { onLead, work, concurrent }, served) {
+    const [over, abandoned, { name, drain }] = [new AbortController(), new AbortController(), this.#host];
     const signal = this.#host.untilEnded(held, anySignal(served, over.signal));
     if (signal.aborted) return;
     const leadership = { fencingToken: held.fencingToken, signal, release: () => (over.abort(), held.release()) };
-    const start = () => drain.call(held, () => onLead?.(leadership));
     const fail = (/** @type {unknown} */ error) => signal.aborted || (throwUncaught(error), over.abort());
+    const run = (/** @type {ServeOptions["work"]} */ task) => drain.call(held, () => task?.(leadership)).catch(fail);
+    const slow = after(SLOW_START, () =>
+      warn(`calls to the leader of "${name}" wait until onLead has finished: pass long work as the option work`),
+    );
     try {
-      await unlessAborted(start().catch(fail), signal);
+      await unlessAborted(run(onLead), signal).finally(() => clearTimeout(slow));
+      if (work && !signal.aborted) run(work);
       for await (const request of this.#host.requests(held, signal)) {
         if (signal.aborted) return void request.answer({ [LOST]: true }).catch(ignore);
         const handle = () => handler(request.data, leadership);

@@ -399,6 +399,7 @@ class Cluster {
       return (office = (await this.#acquire(`the leadership of "${name}"`, id, copy, how)).held);
     };
     const server = new Server({
+      name,
       leaving: this.#membership.over,
       drain: this.#drain,
       campaign: ({ value = null, signal }) => campaign(value, { signal }),
@@ -407,7 +408,7 @@ class Cluster {
     });
     return {
       campaign: (value, options) => server.adopt(campaign(value, options)),
-      serve: (handler, options) => server.serve(handler, known(options, "value concurrent onLead")),
+      serve: (handler, options) => server.serve(handler, known(options, "value concurrent onLead work")),
       resign: async (options) => office?.release(options),
       leader: async (options) => this.#get(id, known(options, "timeout", warn)),
       observe: (options) => this.#states(id, options),

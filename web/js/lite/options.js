@@ -45,7 +45,7 @@ function problemOf(name, value) {
   }
   if (name === "mode") return !["exclusive", "shared"].includes(value) && 'expected "exclusive" or "shared"';
   if (name === "transport") return String(value) !== "tabs" && UNSUPPORTED;
-  if (/^on[A-Z]/.test(name)) return typeof value !== "function" && "expected a function";
+  if (/^(on[A-Z]|work)/.test(name)) return typeof value !== "function" && "expected a function";
   if (["mutable", "throwOnLeave", "rejoin", "retry", "concurrent"].includes(name)) {
     return typeof value !== "boolean" && "expected true or false";
   }

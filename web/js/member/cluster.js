@@ -392,7 +392,7 @@ class Election extends Handle {
     const untilEnded = (held, signal) =>
       checkOnRead(anySignal(signal, held.signal, ended(held)), () => held.signal.aborted);
     const { leaving, drain } = this.#tab;
-    this.#server = new Server({ leaving, drain, campaign, untilEnded, requests });
+    this.#server = new Server({ name, leaving, drain, campaign, untilEnded, requests });
     bindMethods(this, true);
   }
 
@@ -401,7 +401,7 @@ class Election extends Handle {
   }
 
   serve(handler, options) {
-    return this.#server.serve(handler, read("serve", options, "value ttl concurrent onLead signal"));
+    return this.#server.serve(handler, read("serve", options, "value ttl concurrent onLead work signal"));
   }
 
   async #campaign(value, options) {

@@ -15,10 +15,15 @@ export interface ServeOptions<T = unknown> extends CallOptions {
   /** Handles requests at the same time. Otherwise each waits until the one before is answered. */
   concurrent?: boolean | undefined;
   /**
-   * Called each time this member becomes the leader. Requests wait until its result has resolved. An error is uncaught,
-   * and makes the member resign.
+   * Called each time this member becomes the leader. Requests wait until its result has resolved, with a warning after
+   * 3 s. An error is uncaught, and makes the member resign.
    */
   onLead?: ((leading: Leading) => unknown) | undefined;
+  /**
+   * The leader's long work. It starts after `onLead`, runs while requests are answered, and should stop once `signal`
+   * is aborted. `leave({ drain })` waits for it. Finishing does not end the leadership. Errors are as in `onLead`.
+   */
+  work?: ((leading: Leading) => unknown) | undefined;
 }
 
 /** For `election.call`. */

@@ -276,6 +276,24 @@ export async function drainLetsHoldersFinish(join) {
   }
 }
 
+export async function longWorkBelongsBesideTheCalls(join) {
+  const [cluster, other, { warn }] = [await join(), await join(), console];
+  let [prepared, finish];
+  const warned = new Promise((done) => (console.warn = (text) => text.includes("onLead") && done(text)));
+  cluster.election("slow").serve(() => "pong", {
+    onLead: () => new Promise((done) => (prepared = done)),
+    work: () => new Promise((done) => (finish = done)),
+  });
+  same([(await warned).includes('"slow"'), finish], [true, undefined]);
+  console.warn = warn;
+  prepared();
+  same((await other.election("slow").call("ping")).value, "pong");
+  const left = cluster.leave({ drain: Infinity }).then(() => "left");
+  same(await Promise.race([left, pause().then(() => other.election("slow").leader()).then(Boolean)]), true);
+  finish();
+  await left;
+}
+
 export async function leavingNamesTheLocksThatItTakes(join) {
   const [warnings, { warn }] = [[], console];
   console.warn = (text) => warnings.push(text);
