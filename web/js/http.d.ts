@@ -300,6 +300,11 @@ export interface ConnectOptions {
   strict?: boolean | undefined;
   /** Makes open watches throw `Closed` after `leave()`, so that the code after their loops does not run. */
   throwOnLeave?: boolean | undefined;
+  /**
+   * The `timeout` of calls that name none. `timeout: Infinity` lifts it. It does not apply to watches, or to waiting
+   * for a lock, a leadership or a value.
+   */
+  defaultTimeout?: Milliseconds | undefined;
 }
 
 /**

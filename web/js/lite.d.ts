@@ -134,5 +134,5 @@ export interface TabCluster extends Cluster {
 export function join(
   name: string,
   options?: TimedOptions &
-    Pick<FullOptions, "throwOnLeave" | "rejoin" | "onCleared"> & { transport?: "tabs" | undefined },
+    Pick<FullOptions, "throwOnLeave" | "rejoin" | "onCleared" | "defaultTimeout"> & { transport?: "tabs" | undefined },
 ): Promise<TabCluster>;

@@ -41,6 +41,11 @@ export interface InstanceOptions extends CallOptions {
   /** Makes open watches throw `Closed` after `leave()`. */
   throwOnLeave?: boolean | undefined;
   /**
+   * The `timeout` of calls that name none. `timeout: Infinity` lifts it. It does not apply to watches, or to waiting
+   * for a lock, a leadership or a value.
+   */
+  defaultTimeout?: Milliseconds | undefined;
+  /**
    * Calls `leave({ drain })` on `SIGTERM` and `SIGINT`, with this time, or with 10 s for `true`. The signal then ends
    * the process, unless the application has its own listener for it. Only for the main thread.
    */

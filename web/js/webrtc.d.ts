@@ -20,7 +20,7 @@ export interface Signalling {
 
 type IceServers = readonly { urls: string | string[]; username?: string; credential?: string }[];
 
-type Shared = "persist" | "heartbeat" | "maxKey" | "maxValue" | "quota" | "throwOnLeave";
+type Shared = "persist" | "heartbeat" | "maxKey" | "maxValue" | "quota" | "throwOnLeave" | "defaultTimeout";
 
 /** The ticket carries `sessionGrace`, `suspendAfter`, `maxKey`, `maxValue` and `shrink`: `join` refuses others. */
 export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {

@@ -105,6 +105,7 @@ const KINDS = {
   links: kind("a function that starts a transport", (value) => typeof value === "function"),
   persist: FLAG,
   throwOnLeave: FLAG,
+  defaultTimeout: kind("a positive number of milliseconds", (value) => typeof value === "number" && value > 0),
   rejoin: FLAG,
   onCleared: kind("a function", (value) => typeof value === "function"),
   sessionSilence: TIME,

@@ -1,5 +1,6 @@
 // The module "paxoskv/http": a client for the nodes' HTTP API. It does not join the cluster and needs no WebAssembly.
 
+import { withDefaultTimeout } from "../common/default_timeout.js";
 import { DISPOSE } from "../common/dispose.js";
 import { PaxosError } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
@@ -29,8 +30,10 @@ class Client {
   #socket;
 
   constructor(addresses, options) {
-    this.#nodes = new Nodes(addresses, read("connect", options, options?.strict === true));
+    const checked = read("connect", options, options?.strict === true);
+    this.#nodes = new Nodes(addresses, checked);
     this.#socket = new SharedSocket(this.#nodes);
+    withDefaultTimeout(this, checked.defaultTimeout);
   }
 
   get session() {

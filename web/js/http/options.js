@@ -10,7 +10,7 @@ import { HttpError, invalid } from "./request.js";
  * Checked options. Times are in milliseconds.
  *
  * @typedef {Partial<
- *   Record<"timeout" | "wait" | "ttl" | "expiresIn" | "from" | "limit", number> &
+ *   Record<"timeout" | "defaultTimeout" | "wait" | "ttl" | "expiresIn" | "from" | "limit", number> &
  *   Record<"until", number | Date> &
  *   Record<"erasable" | "mutable" | "ifAvailable" | "steal" | "typed" | "throwOnLeave", boolean> &
  *   Record<"consistent" | "local" | "strict" | "changeTtl", boolean> &
@@ -32,7 +32,7 @@ const SLIDING = "ttl changeTtl";
 const HOLD = `ttl session wait steal ${TIMED}`;
 
 const OPTIONS = {
-  connect: "pass typed throwOnLeave strict",
+  connect: "pass typed throwOnLeave strict defaultTimeout",
   put: WRITE,
   set: `${SLIDING} ${WRITE}`,
   get: `wait local ${KEY}`,
@@ -117,6 +117,10 @@ const TEXT = ["a well-formed string", (value) => (value === false ? null : wellF
 /** @type {Record<string, Kind>} */
 const KINDS = {
   timeout: TIME,
+  defaultTimeout: [
+    "a positive number of milliseconds",
+    (value) => (typeof value === "number" && value > 0 ? value : undefined),
+  ],
   ttl: TIME,
   until: [`a Date, or ${TIME[0]}`, (value) => (isA(value, Date) && !isNaN(+value) ? value : TIME[1](value))],
   expiresIn: TIME,

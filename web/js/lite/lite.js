@@ -2,6 +2,7 @@
 // their transactions. So IndexedDB decides, and Web Locks say who holds what, and which tabs are alive.
 
 import { UNSUPPORTED, noOptions } from "./warnings.js";
+import { withDefaultTimeout } from "../common/default_timeout.js";
 import { DISPOSE } from "../common/dispose.js";
 import { Drain } from "../common/drain.js";
 import { known } from "./options.js";
@@ -29,7 +30,7 @@ const MISSING =
   "openSession resumeSession renewSession endSession replace resize upgrade finishUpgrade status statuses";
 
 export async function join(name, options) {
-  const limits = known(options, "timeout transport throwOnLeave rejoin onCleared");
+  const limits = known(options, "timeout defaultTimeout transport throwOnLeave rejoin onCleared");
   if (limits.onCleared && !limits.rejoin) throw invalid("options.onCleared: needs rejoin: true");
   const scope = `paxoskv-lite/${text(name, "name")}`;
   if (!globalThis.navigator?.locks || !globalThis.indexedDB) {
@@ -38,7 +39,7 @@ export async function join(name, options) {
   const membership = new Membership(scope, limits);
   await membership.join(limits);
   warnIfMixed(name, `paxoskv/${name}/node/`).catch(ignore);
-  return new Cluster(name, membership);
+  return withDefaultTimeout(new Cluster(name, membership), limits.defaultTimeout);
 }
 
 function text(value, what) {
@@ -251,15 +252,17 @@ class Cluster {
     if (typeof change !== "function") throw invalid("update: expected a function");
     const checked = known(options, "timeout expiresIn session");
     return this.#membership.call(checked, async (signal) => {
+      // The signal covers the timeout of all steps.
+      const step = { timeout: Infinity, signal };
       let took;
       const attempt = async () => {
-        const found = await this.get(key, { signal });
+        const found = await this.get(key, step);
         if (found) checkRevisable(found, {});
         const start = performance.now();
         const value = await change(found?.value);
         took = performance.now() - start;
-        if (found) return this.swap(key, found, value, { signal });
-        return this.put(key, value, { ...checked, mutable: true, signal });
+        if (found) return this.swap(key, found, value, step);
+        return this.put(key, value, { ...checked, mutable: true, ...step });
       };
       // The first try computes without a turn, so that an uncontended update delays nobody.
       let chosen = await attempt();

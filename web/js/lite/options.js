@@ -43,6 +43,9 @@ function problemOf(name, value) {
   if (name === "timeout" || name === "expiresIn") {
     return !(typeof value === "number" && value >= 0) && "expected a non-negative number of milliseconds";
   }
+  if (name === "defaultTimeout") {
+    return !(typeof value === "number" && value > 0) && "expected a positive number of milliseconds";
+  }
   if (name === "mode") return !["exclusive", "shared"].includes(value) && 'expected "exclusive" or "shared"';
   if (name === "transport") return String(value) !== "tabs" && UNSUPPORTED;
   if (/^(on[A-Z]|work)/.test(name)) return typeof value !== "function" && "expected a function";

@@ -6,7 +6,7 @@ import { toError } from "./calls.js";
 
 export const OPTIONS =
   "clusterSize transport ws libp2p seat spare autoReplace secret ticket memory data persist sessionSilence sessionGrace " +
-  "suspendAfter peerTimeout heartbeat maxKey maxValue quota storage links throwOnLeave timeout signal";
+  "suspendAfter peerTimeout heartbeat maxKey maxValue quota storage links throwOnLeave defaultTimeout timeout signal";
 
 /** The seats of a cluster unless the options say otherwise. */
 export const SIZE = 3;

@@ -19,7 +19,8 @@ const BUCKET = "paxoskv.serve";
 const mailboxOf = (name, token) => `${BUCKET}/${token}/${name}`;
 
 /** @type {(cluster: Cluster, name: string, signal?: AbortSignal) => Promise<unknown>} */
-export const markServed = (cluster, name, signal) => cluster.put(name, true, { bucket: BUCKET, signal });
+export const markServed = (cluster, name, signal) =>
+  cluster.put(name, true, { bucket: BUCKET, timeout: Infinity, signal });
 
 /**
  * A signal that is also aborted when the leadership with this token is over, and a function that stops watching.

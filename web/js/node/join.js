@@ -3,6 +3,7 @@
 import { isMainThread } from "node:worker_threads";
 
 import { clock } from "../common/clock.js";
+import { withDefaultTimeout } from "../common/default_timeout.js";
 import { PaxosError, invalid } from "../common/errors.js";
 import { read, text } from "../common/options.js";
 import { unlessAborted } from "../common/waiting.js";
@@ -16,7 +17,7 @@ import { leaveOnSignal } from "./signals.js";
 
 const OPTIONS =
   "peers secret data memory listen clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
-  "maxValue quota throwOnLeave leaveOnSignal timeout signal";
+  "maxValue quota throwOnLeave leaveOnSignal defaultTimeout timeout signal";
 
 /** In bytes. Rewriting a larger store could block the event loop for longer than its locks survive. */
 const MAX_DEFAULT_QUOTA = 64 << 20;
@@ -85,7 +86,7 @@ export async function join(name, given) {
       const makeSpare = (/** @type {import("../member/tab.js").Tab} */ tab) => host.attach(tab);
       const instance = new Instance(await start({ ...plan, isSpare: true, makeSpare }, signals));
       if (typeof options.leaveOnSignal === "number") drainOnSignal(instance, options.leaveOnSignal);
-      return instance;
+      return withDefaultTimeout(instance, options.defaultTimeout);
     } catch (error) {
       await host.close();
       throw error;

@@ -2,6 +2,7 @@
 
 import { randomHex } from "../browser/channel.js";
 import { clock } from "../common/clock.js";
+import { withDefaultTimeout } from "../common/default_timeout.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
 import { warnIfMixed } from "../common/mixed_entries.js";
@@ -44,6 +45,11 @@ export function joinWith(imported, locate, loadMissingBuild) {
     const options = read("join", isFree ? { ...given, seat: [] } : given, `${OPTIONS} rejoin onCleared`);
     text(name, "name");
     if (options.onCleared && !options.rejoin) throw invalid("options.onCleared: needs rejoin: true");
+    // Only the application's handle gets the default, not the members behind it.
+    if (options.defaultTimeout) {
+      const handle = await join(name, { __proto__: given, ...given, defaultTimeout: undefined }, warn);
+      return withDefaultTimeout(handle, options.defaultTimeout);
+    }
     if (options.rejoin) {
       const plain = { ...given, rejoin: undefined, onCleared: undefined };
       const once = async (limits, report) => {

@@ -12,7 +12,7 @@ export type { SeatRelease, SeatState, SeatStatus, Status, Upgrade } from "./stat
 /** A key: any value that can be put; most are strings. */
 export type Key = unknown;
 
-/** Milliseconds. `Infinity` is the same as leaving it out. */
+/** Milliseconds. `Infinity` is the same as leaving it out, except that it lifts a `defaultTimeout`. */
 export type Milliseconds = number;
 
 /** A session, or the `id` of one, of any node. */
@@ -54,7 +54,7 @@ export interface CallOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** For calls that wait for a quorum. Without a timeout they wait as long as it takes. */
+/** For calls that wait for a quorum. Without a timeout or a `defaultTimeout` they wait as long as it takes. */
 export interface TimedOptions extends CallOptions {
   /** The time for the whole call, with all its steps. When it is over, the call is rejected with `NoQuorum` or `Timeout`. */
   timeout?: Milliseconds | undefined;

@@ -103,6 +103,11 @@ export interface JoinOptions extends CallOptions {
   /** Makes open watches throw `Closed` after `leave()`, so that the code after their loops does not run. */
   throwOnLeave?: boolean | undefined;
   /**
+   * The `timeout` of calls that name none. `timeout: Infinity` lifts it. It does not apply to watches, or to waiting
+   * for a lock, a leadership or a value.
+   */
+  defaultTimeout?: Milliseconds | undefined;
+  /**
    * Joins again, behind the same handle, when Back restores the page or the site's data was cleared. Locks, leaderships
    * and sessions are lost. Watches, `serve`, presence, reads and waits for a lock go on, and a pending write fails.
    */
@@ -129,7 +134,8 @@ export function join(name: string, options?: JoinOptions): Promise<Cluster>;
  * do what the pass says. It asks the node at the address `http`, or else the one that the page comes from.
  */
 export function join(
-  options: { ticket: `pass1.${string}`; http?: string; strict?: boolean } & Pick<JoinOptions, "throwOnLeave">,
+  options: { ticket: `pass1.${string}`; http?: string; strict?: boolean } &
+    Pick<JoinOptions, "throwOnLeave" | "defaultTimeout">,
 ): Promise<import("../http.js").Client>;
 
 /**

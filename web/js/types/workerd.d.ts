@@ -1,6 +1,7 @@
 import type { JoinOptions as Common } from "./join.js";
 
 type Settings = "sessionGrace" | "suspendAfter" | "peerTimeout" | "heartbeat" | "maxKey" | "maxValue" | "autoReplace";
+type Calls = "throwOnLeave" | "defaultTimeout";
 
 /** A `DurableObjectNamespace` whose class extends `Seat`. */
 export interface SeatNamespace {
@@ -9,7 +10,7 @@ export interface SeatNamespace {
 }
 
 /** How to reach a cluster: by `ws` or by `objects`. */
-export interface ClusterOptions extends Pick<Common, Settings | "secret" | "quota" | "throwOnLeave"> {
+export interface ClusterOptions extends Pick<Common, Settings | "secret" | "quota" | Calls> {
   /** Addresses of native nodes, `ws://host:port` or `wss://host`. */
   ws?: string | string[] | undefined;
   /** The binding of a cluster of Durable Objects, which are named `seat-1`, `seat-2` and so on. */

@@ -1,5 +1,6 @@
 // Creates, joins and deletes rooms.
 
+import { withDefaultTimeout } from "../common/default_timeout.js";
 import { invalid } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { checkNoMissedInvitation, noteJoin } from "./invitation.js";
@@ -11,11 +12,13 @@ import { deleteDatabases } from "./store.js";
 import { readTicket } from "./ticket.js";
 
 /** @type {(stay: import("./stay.js").Stay) => Room} */
-const handleOf = (stay) =>
-  new Room(stay, {
+function handleOf(stay) {
+  const room = new Room(stay, {
     recover: (options) => recover(stay, options).then(handleOf),
     follow: (options) => follow(stay, options).then(handleOf),
   });
+  return withDefaultTimeout(room, stay.options.defaultTimeout);
+}
 
 /** @param {unknown} given */
 export async function createRoom(given) {

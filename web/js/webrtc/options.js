@@ -8,7 +8,7 @@ import { MAX_RELAY, SETTINGS } from "./ticket.js";
 
 const NAMES =
   "relay signalling iceServers replaceAfter storage persist sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
-  "maxValue quota iceTransportPolicy handOver memberId throwOnLeave timeout signal";
+  "maxValue quota iceTransportPolicy handOver memberId throwOnLeave defaultTimeout timeout signal";
 
 /** In milliseconds. They are longer than between servers, because wireless links stall. */
 const DEFAULTS = { peerTimeout: 4_000 };

@@ -10,6 +10,9 @@ import { tabOf } from "../member/cluster.js";
 
 export const BUCKET = "paxoskv.presence";
 
+/** These writes run in the background, so `defaultTimeout` does not apply. */
+const OPTIONS = { bucket: BUCKET, timeout: Infinity };
+
 /** Ends the name of a second key, which holds `[memberId, joinedAt]`. Earlier releases skip it. */
 export const TAG = "+";
 
@@ -99,7 +102,7 @@ export class Registration {
     this.#own = tabOf(this.#cluster).sessions.get(session.id);
     if (this.#tag && this.#session !== session) await this.#storeTag(session);
     // Unlike a set, a swap whose outcome is unknown cannot overwrite a later value.
-    await this.#cluster.update(session.id, () => value, { bucket: BUCKET, session });
+    await this.#cluster.update(session.id, () => value, { ...OPTIONS, session });
     this.#value = value;
     if (this.#session === session) return;
     this.#session = session;
@@ -111,7 +114,7 @@ export class Registration {
 
   /** @param {{ id: string }} session */
   async #storeTag(session) {
-    await this.#cluster.put(session.id + TAG, this.#tag, { bucket: BUCKET, session }).catch((error) => {
+    await this.#cluster.put(session.id + TAG, this.#tag, { ...OPTIONS, session }).catch((error) => {
       if (error?.code !== "TooLarge") throw error;
       warn("presence cannot list this member's memberId: raise the room's maxKey and maxValue");
     });

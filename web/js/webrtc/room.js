@@ -125,7 +125,7 @@ export class Room extends Cluster {
 
   /** @type {(seat: number, signal: AbortSignal) => Promise<void>} */
   async #replace(seat, signal) {
-    const { quorum, seats, clusterSize } = await this.status({ signal });
+    const { quorum, seats, clusterSize } = await this.status({ timeout: Infinity, signal });
     const holder = seats[seat - 1];
     if (seat > clusterSize) throw invalid(`there is no seat ${seat} in this room, which has ${clusterSize}`);
     if (!quorum) throw new PaxosError("NoQuorum", `cannot replace seat ${seat} without a quorum`);

@@ -5,7 +5,7 @@ import { read, text } from "../common/options.js";
 
 const SHARED =
   "ws objects secret clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey maxValue quota " +
-  "throwOnLeave";
+  "throwOnLeave defaultTimeout";
 
 /** The largest `maxValue`, in bytes. A frame then stays well below Cloudflare's 32 MiB for a WebSocket message. */
 const MAX_VALUE = 16 << 20;

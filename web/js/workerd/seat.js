@@ -6,6 +6,7 @@ import { DurableObject } from "cloudflare:workers";
 
 import { clock } from "../common/clock.js";
 import { closed, ignore, invalid } from "../common/errors.js";
+import { isGiven } from "../common/ignored.js";
 import { read, seatNumber } from "../common/options.js";
 import { removals } from "../member/calls.js";
 import { isMoved, ownSeat } from "../member/spare.js";
@@ -94,7 +95,9 @@ export class Seat extends DurableObject {
   /** @param {{ timeout?: number }} [options] */
   async backup(options) {
     const { timeout } = read("backup", options, "timeout");
-    return streamBackup((await this.#running()).tab, timeout);
+    const { tab } = await this.#running();
+    const isNamed = isGiven(options?.timeout);
+    return streamBackup(tab, isNamed ? timeout : (this.#options.defaultTimeout ?? Infinity));
   }
 
   async cluster() {

@@ -104,6 +104,14 @@ test("a drain lets a holder finish", async () => {
   assert.equal(await probe.do("lock"), 1);
 });
 
+test("defaultTimeout ends the calls of a Worker and of a seat that have no quorum", async () => {
+  const probe = await new Probe({ objects: true, defaultTimeout: 50 }).start();
+  await probe.seat(1, "start", 1);
+  await assert.rejects(probe.do("call", "put", "k", 1), /NoQuorum/);
+  await assert.rejects(probe.seat(1, "call", "get", "k"), /quorum/);
+  await assert.rejects(probe.do("backup"), /quorum/);
+});
+
 test("members that never leave cause one warning", async () => {
   const probe = await new Probe({}).start();
   for (const [count, leaves, warnings] of [[110, true, 0], [120, false, 1]]) {

@@ -254,10 +254,22 @@ export async function presenceAndMessagesOutliveBack(join) {
   await reading;
 }
 
+export async function defaultTimeoutEndsCallsButNotWaits(join) {
+  same((await failure(join({ defaultTimeout: 0 }))).code, "InvalidArgument");
+  const [other, cluster] = [await join(), await join({ defaultTimeout: 20 })];
+  const leading = await other.election("chair").campaign(1);
+  const waits = [cluster.election("chair").campaign(2), cluster.get("k", { wait: true })];
+  for (const call of [() => cluster.update("n", never), () => cluster.election("vacant").call(1)]) {
+    same(["Timeout", "NoQuorum"].includes((await failure(call())).code), true);
+  }
+  same((await cluster.update("n", () => pause().then(pause).then(() => 1), { timeout: Infinity })).value, 1);
+  await Promise.all([leading.release(), other.put("k", 1), ...waits]);
+}
+
 export async function drainLetsHoldersFinish(join) {
   for (const rejoin of [false, true]) {
     const [cluster, other] = [await join({ rejoin }), await join()];
-    let [held, finish];
+    let held, finish;
     const job = cluster.lock("job", (given) => new Promise((done) => ([held, finish] = [given, done])));
     const leading = await cluster.election("chair").campaign(1);
     await until(() => held);
@@ -278,7 +290,7 @@ export async function drainLetsHoldersFinish(join) {
 
 export async function longWorkBelongsBesideTheCalls(join) {
   const [cluster, other, { warn }] = [await join(), await join(), console];
-  let [prepared, finish];
+  let prepared, finish;
   const warned = new Promise((done) => (console.warn = (text) => text.includes("onLead") && done(text)));
   cluster.election("slow").serve(() => "pong", {
     onLead: () => new Promise((done) => (prepared = done)),
