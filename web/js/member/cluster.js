@@ -28,7 +28,7 @@ import { swap, update } from "./mutable.js";
 import { withQuorum } from "./quorum.js";
 import { withReset } from "./reset.js";
 import { isUp } from "./seats.js";
-import { adoptSession, markClosed, openSession } from "./session.js";
+import { adoptSession, markClosed, openSession, ownSession } from "./session.js";
 import { ownMessages, untilLeave } from "./streams.js";
 import { askLeader, markServed, requestsOf } from "./ttl_leaders.js";
 
@@ -40,7 +40,6 @@ const LEASED = `session until expiresIn boundTo boundToBucket ${KEY}`;
 const SLIDING = "ttl changeTtl";
 const HELD = `ttl session ${TIMED}`;
 const WATCH = "onQuorum signal";
-const FOR_EVER = { timeout: Infinity, signal: undefined };
 
 /** How long new seats may take to copy all keys, in milliseconds, and how often that is looked at. After that the cluster says what it lacks. */
 const COPYING = 10_000;
@@ -238,7 +237,7 @@ export class Cluster extends Handle {
   }
 
   get session() {
-    return openSession(this.#tab, true, FOR_EVER).then(({ session }) => session);
+    return this.#tab.withinDefault(ownSession(this.#tab));
   }
 
   async openSession(options) {

@@ -221,7 +221,7 @@ export class Owner {
   /** Like `dispose`, but waits for a quorum, and fails if the tab had already left it held. */
   async confirmRelease() {
     if (this.#isLeftHeld) await this.#tab.fail(this.#tab.leaving.reason);
-    await this.#releaseForHolder();
+    await this.#tab.withinDefault(this.#releaseForHolder());
   }
 
   /** Releases it; resolves when that is decided, or at once if it is lost. */

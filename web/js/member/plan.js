@@ -174,6 +174,7 @@ export function makePlan(wasm, name, options, hasChosenSeat = false) {
     dials,
     persist: options.persist ?? true,
     throwOnLeave: options.throwOnLeave,
+    defaultTimeout: options.defaultTimeout ?? Infinity,
     /** For `start` in `src/start.rs`. */
     setup: {
       ...{ ws, libp2p, secret: options.secret ?? ticket?.secret, peerTimeout, heartbeat, maxKey, maxValue, quota },

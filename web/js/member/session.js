@@ -50,6 +50,10 @@ export async function openSession(tab, isOwn, { ttl = undefined, timeout, signal
   return adoptSession(tab, await timed(tab, { timeout, signal }, open));
 }
 
+/** The tab's own session, however long that takes. */
+export const ownSession = (tab) =>
+  openSession(tab, true, { timeout: Infinity, signal: undefined }).then(({ session }) => session);
+
 /** Takes ownership of a session of the WebAssembly. */
 export function adoptSession(tab, opened) {
   const id = decode(opened.id());
@@ -120,11 +124,15 @@ class Session extends Handle {
 
   /** Unlike `close`, this leaves a detached session alone. */
   async [DISPOSE]() {
-    if (this.#opened && !this.#tab.leaving.aborted) await whileQuorum(this.#tab, this.close());
+    if (this.#opened && !this.#tab.leaving.aborted) await whileQuorum(this.#tab, this.#close());
   }
 
   async close(options) {
     warnAllIgnored(options, "close takes no options");
+    await this.#tab.withinDefault(this.#close());
+  }
+
+  async #close() {
     markClosed(this.#tab, this.id);
     const opened = this.#take();
     if (opened) this.#closing = this.#tab.call(() => opened.close()).then(() => this.ended);

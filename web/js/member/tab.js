@@ -6,7 +6,7 @@ import { agreeOnLocks } from "../browser/lock_ways.js";
 import { onFreeze, onHide, restored } from "../browser/page.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, closed, ignore } from "../common/errors.js";
-import { Changes } from "../common/waiting.js";
+import { Changes, unlessAborted } from "../common/waiting.js";
 import { Room } from "../storage/room.js";
 import { SiteData } from "../storage/site_data.js";
 import { follow, iterate, settle, toError } from "./calls.js";
@@ -187,6 +187,13 @@ export class Tab {
   /** The error of a call that ran out of time. */
   timedOut() {
     return this.#explain(toError(this.informed.core.timedOut()));
+  }
+
+  /** Limits the wait for a call that takes no options. The call itself continues in the background. */
+  withinDefault(promise) {
+    const time = this.plan.defaultTimeout;
+    if (time === Infinity) return promise;
+    return clock.within(time, () => this.timedOut(), (late) => unlessAborted(promise, late));
   }
 
   /**

@@ -125,6 +125,7 @@ function planFor(name, options) {
   const { secret, autoReplace, sessionGrace, peerTimeout, heartbeat, maxKey, maxValue, quota, throwOnLeave } = options;
   const suspendAfter = options.suspendAfter ?? (sessionGrace && sessionGrace * 0.75);
   const settings = { secret, autoReplace, sessionGrace, suspendAfter, peerTimeout, heartbeat, maxKey, maxValue, quota };
-  const plan = makePlan(wasm, name, { ...settings, throwOnLeave, transport: [], seat: [] });
+  const { defaultTimeout } = options;
+  const plan = makePlan(wasm, name, { ...settings, throwOnLeave, defaultTimeout, transport: [], seat: [] });
   return { ...plan, dials: true, maxDefaultQuota: MAX_DEFAULT_QUOTA };
 }

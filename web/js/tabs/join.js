@@ -23,7 +23,11 @@ import { TabCluster } from "./tab_cluster.js";
 /** The function `join` of one build: of its bindings, whose WebAssembly is at the address that `locate` returns. */
 export function joinWith(imported, locate, loadMissingBuild) {
   const loadImported = loadOnce(() => load(imported, locate));
-  return (name, given) => join(name, given, warnAboutJoin);
+  // Only the application's handle is wrapped, not the members behind it.
+  return async (name, given) => {
+    const handle = await join(name, given, warnAboutJoin);
+    return withDefaultTimeout(handle, (typeof name === "object" ? name : given)?.defaultTimeout);
+  };
 
   async function join(name, given, warn, hasChosenSeat = false, memberId = randomHex(16)) {
     // A ticket has the name.
@@ -45,11 +49,6 @@ export function joinWith(imported, locate, loadMissingBuild) {
     const options = read("join", isFree ? { ...given, seat: [] } : given, `${OPTIONS} rejoin onCleared`);
     text(name, "name");
     if (options.onCleared && !options.rejoin) throw invalid("options.onCleared: needs rejoin: true");
-    // Only the application's handle gets the default, not the members behind it.
-    if (options.defaultTimeout) {
-      const handle = await join(name, { __proto__: given, ...given, defaultTimeout: undefined }, warn);
-      return withDefaultTimeout(handle, options.defaultTimeout);
-    }
     if (options.rejoin) {
       const plain = { ...given, rejoin: undefined, onCleared: undefined };
       const once = async (limits, report) => {

@@ -9,6 +9,7 @@ import { TabPresence } from "../common/tab_presence.js";
 import { unlessAborted } from "../common/waiting.js";
 import { Iteration } from "../member/calls.js";
 import { Cluster } from "../member/cluster.js";
+import { ownSession } from "../member/session.js";
 import { untilLeave } from "../member/streams.js";
 
 /** @import { Host } from "../common/tab_presence.js" */
@@ -24,7 +25,7 @@ export class TabCluster extends Cluster {
   constructor(tab, memberId) {
     super(tab);
     const address = async () => {
-      const { id, ended } = await this.session;
+      const { id, ended } = await ownSession(tab);
       const own = tab.sessions.get(id);
       return { id, ended, isClosed: () => Boolean(own?.isClosed) };
     };

@@ -5,6 +5,7 @@ import { ignore, messageOf } from "../common/errors.js";
 import { Changes, unlessAborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
 import { tabOf } from "../member/cluster.js";
+import { ownSession } from "../member/session.js";
 
 /** @import { Cluster } from "../member/cluster.js" */
 
@@ -98,7 +99,7 @@ export class Registration {
 
   /** @param {unknown} value */
   async #store(value) {
-    const session = await this.#cluster.session;
+    const session = await ownSession(tabOf(this.#cluster));
     this.#own = tabOf(this.#cluster).sessions.get(session.id);
     if (this.#tag && this.#session !== session) await this.#storeTag(session);
     // Unlike a set, a swap whose outcome is unknown cannot overwrite a later value.

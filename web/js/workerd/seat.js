@@ -96,8 +96,7 @@ export class Seat extends DurableObject {
   async backup(options) {
     const { timeout } = read("backup", options, "timeout");
     const { tab } = await this.#running();
-    const isNamed = isGiven(options?.timeout);
-    return streamBackup(tab, isNamed ? timeout : (this.#options.defaultTimeout ?? Infinity));
+    return streamBackup(tab, isGiven(options?.timeout) ? timeout : tab.plan.defaultTimeout);
   }
 
   async cluster() {

@@ -62,6 +62,7 @@ const CALLS = [
 ];
 
 const MEMBER_CALLS = [
+  (cluster) => cluster.session,
   (cluster) => cluster.owner("k"),
   (cluster) => cluster.createBucket("b"),
   (cluster) => cluster.dropBucket("b"),
@@ -103,6 +104,22 @@ for (const [entry, open] of Object.entries(CUT_OFF)) {
     }
   });
 }
+
+test("ends the wait for a release, which continues in the background", LIMIT, async (t) => {
+  const waiting = [];
+  let isCut = false;
+  const deliver = (receive, message) => (isCut ? waiting.push([receive, message]) : setImmediate(receive, message));
+  const { open } = world(t, { sessionGrace: 600_000, peerTimeout: 600_000 }, deliver);
+  const [{ room: host }, { room }] = [await open(), await open({ options: { defaultTimeout: 50 } })];
+  const election = room.election("e");
+  await election.campaign(1);
+  const [held, session] = [await room.election("f").campaign(1), await room.openSession({ timeout: Infinity })];
+  isCut = true;
+  await Promise.all([election.resign(), held.release(), session.close()].map((call) => assert.rejects(call, LATE)));
+  isCut = false;
+  for (const [receive, message] of waiting) receive(message);
+  await Promise.all([host.election("e").campaign(2), host.election("f").campaign(2), host.monitor(session.id)]);
+});
 
 test("calls keep their other options, and their checks", LIMIT, async (t) => {
   const cluster = await join("demo", { ...ALONE, defaultTimeout: 600_000 });

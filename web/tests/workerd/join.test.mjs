@@ -107,9 +107,9 @@ test("a drain lets a holder finish", async () => {
 test("defaultTimeout ends the calls of a Worker and of a seat that have no quorum", async () => {
   const probe = await new Probe({ objects: true, defaultTimeout: 50 }).start();
   await probe.seat(1, "start", 1);
-  await assert.rejects(probe.do("call", "put", "k", 1), /NoQuorum/);
-  await assert.rejects(probe.seat(1, "call", "get", "k"), /quorum/);
-  await assert.rejects(probe.do("backup"), /quorum/);
+  await assert.rejects(probe.do("call", "put", "k", 1), /no quorum|timed out/);
+  await assert.rejects(probe.seat(1, "call", "get", "k"), /no quorum|timed out/);
+  await assert.rejects(probe.do("backup"), /no quorum|timed out/);
 });
 
 test("members that never leave cause one warning", async () => {

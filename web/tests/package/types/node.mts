@@ -65,7 +65,7 @@ export async function limit(entries: [typeof lite, typeof http, typeof webrtc]) 
   await ws.join("demo", { defaultTimeout: 1000 });
   await node.join("jobs", { peers: "app:7401", defaultTimeout: 1000, leaveOnSignal: 5000 });
   await entries[0].join("demo", { defaultTimeout: 1000 });
-  await entries[2].createRoom({ defaultTimeout: 1000 });
+  await entries[2].createRoom({ relay: "wss://example.org", defaultTimeout: 1000 });
   return entries[1].connect("/", { defaultTimeout: 1000 });
 }
 
