@@ -385,8 +385,8 @@ class Election extends Handle {
       if (ttl) await markServed(cluster, name, signal);
       return this.#campaign(value, { ttl, signal });
     };
+    const requests = (held, signal) => requestsOf(cluster, name, held, signal);
     const ended = (held) => this.#offices.find((office) => office.held === held)?.ended ?? AbortSignal.abort();
-    const requests = (held, signal) => requestsOf(cluster, name, held, signal, ended(held), this.#tab.drain.signal);
     // Reading `held.signal` looks at the clock, which a tab that was busy or asleep needs.
     const untilEnded = (held, signal) =>
       checkOnRead(anySignal(signal, held.signal, ended(held)), () => held.signal.aborted);

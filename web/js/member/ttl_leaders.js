@@ -6,7 +6,6 @@
 import { clock } from "../common/clock.js";
 import { ignore } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
-import { onAbort } from "../common/waiting.js";
 import { hasTtl } from "./tenure.js";
 
 /** @import { Cluster, Found, Held, Message } from "../types/cluster.js" */
@@ -37,16 +36,8 @@ function whileLeading(cluster, name, token, signal) {
   return [anySignal(signal, over.signal), () => over.abort()];
 }
 
-/**
- * @param {Cluster} cluster
- * @param {string} name
- * @param {Held} held
- * @param {AbortSignal} signal
- * @param {AbortSignal} ended Aborted once `held` is released or lost.
- * @param {AbortSignal} draining
- * @returns {AsyncIterable<Message>}
- */
-export async function* requestsOf(cluster, name, held, signal, ended, draining) {
+/** @type {(cluster: Cluster, name: string, held: Held, signal: AbortSignal) => AsyncIterable<Message>} */
+export async function* requestsOf(cluster, name, held, signal) {
   if (!hasTtl(held.session)) return yield* held.messages({ signal });
   await markServed(cluster, name, signal);
   // The mailbox has an ordinary session, which the leadership can outlast.
@@ -55,8 +46,7 @@ export async function* requestsOf(cluster, name, held, signal, ended, draining) 
     try {
       yield* mailbox.messages({ signal });
     } finally {
-      // In a drain, the callers of running handlers still get their answers.
-      onAbort([draining.aborted ? ended : AbortSignal.abort()], () => mailbox.release().catch(ignore));
+      mailbox.release().catch(ignore);
     }
   }
 }

@@ -1,5 +1,6 @@
 // A program with `leaveOnSignal`, whose job runs until a line arrives on its standard input. It prints what happens.
 
+import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 
@@ -30,7 +31,7 @@ async function job({ signal }) {
   say("running");
   const [line] = await once(input, "line");
   process.stdin.destroy();
-  if (line === "crash") return setTimeout(() => JSON.parse("a bug")) && new Promise(() => {});
+  if (line === "crash") await new Promise(() => setTimeout(assert.fail, 0, "the test's own error"));
   return (await cluster.set("result", "finished")).value;
 }
 

@@ -49,7 +49,7 @@ describe("leaveOnSignal", { timeout: 300_000 }, () => {
   });
 
   test("does not take an exit hook for such a listener", async (t) => {
-    const { ask, next, exited } = await interrupt(t, "SIGTERM", { hasExitHook: true, leaveOnSignal: true });
+    const { ask, next, exited } = await interrupt(t, "SIGTERM", { hasExitHook: true });
     assert.deepEqual([await ask("finish"), await next(), await next()], ["finished", "left", "exit hook"]);
     assert.deepEqual(await exited, [null, "SIGTERM"]);
   });

@@ -172,7 +172,7 @@ for (const options of [{}, { concurrent: true }, TTL, { ...TTL, concurrent: true
     election.serve(() => "successor");
     const left = cluster.leave(DRAIN);
     assert.equal(leading.signal.aborted, true);
-    const later = election.call("later", { retry: true });
+    const later = election.call("later", { retry: "ttl" in options });
     // This is longer than a handler may take after a loss.
     await sleep(1200);
     assert.equal((await election.leader()).generation, leading.fencingToken);
