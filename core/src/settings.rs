@@ -95,7 +95,7 @@ pub struct Settings {
     /// Default: `None`. Range: 10 ms to 1 day.
     pub auto_replace: Option<Duration>,
     /// The number of vacant keys at which compaction starts, provided that at least half of all keys are vacant. With
-    /// 0, compaction runs as often as [`keep_names_for`](Self::keep_names_for) allows.
+    /// 0, compaction runs as often as [`keep_names_for`](Self::keep_names_for) and the slowest seat allow.
     ///
     /// Default: 10,000. Range: 0 to `usize::MAX >> 4`.
     pub keep_names: usize,

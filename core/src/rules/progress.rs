@@ -9,6 +9,14 @@ super::group::group! { $ progress:
     distant_is_not_slow: DistantIsNotSlow,
     /// A seat that is far from a quorum leaves compactions to a nearer one.
     near_seats_compact: NearSeatsCompact,
+    /// A compaction leaves each linked seat the time to vote in the current epoch, and to serve its clients.
+    ///
+    /// Counterexample: a distant seat learns of the next epoch before it has finished the transfer into this one.
+    epochs_outlast_transfers: EpochsOutlastTransfers,
+    /// A seat repeats its scans, its sync and a backup's drain as soon as it or another seat votes in a new epoch.
+    ///
+    /// Counterexample: each repeat at a tick meets a sealed seat, because compactions start at ticks too.
+    new_voters_are_asked_again: NewVotersAreAskedAgain,
     /// A seat leaves a vacant key to another seat that has announced an older request.
     seats_take_turns: SeatsTakeTurns,
     /// Compactions retire pages of ended leases and earlier rosters. Otherwise stores grow under steady load.

@@ -65,6 +65,15 @@ impl Scans {
         }
     }
 
+    /// A seat, which may be this one, has started to vote in the current epoch.
+    pub(crate) fn ask_again(&mut self, cx: &mut Context, electorate: &Electorate, seat: Seat) {
+        for scan in self.0.values_mut() {
+            if !scan.send_if_due(cx, electorate) {
+                scan.poll.ask_again(cx, electorate, seat, &scan.query());
+            }
+        }
+    }
+
     pub(crate) fn handle_reply(
         &mut self,
         cx: &mut Context,
@@ -76,7 +85,7 @@ impl Scans {
     ) {
         let Some(scan) = self.0.get_mut(&query.number) else { return };
         let counted = match cx.rules.scans_of_one_epoch() {
-            // The poll follows a new epoch only at the next tick.
+            // The poll follows a new epoch only once a seat votes in it.
             true if epoch != electorate.epoch() => Counted::Ignored,
             true => scan.poll.record_of(epoch, from, query, ()),
             false => scan.poll.record(from, query, ()),
@@ -94,18 +103,23 @@ impl Scans {
 }
 
 impl Scan {
-    fn send_if_due(&mut self, cx: &mut Context, electorate: &Electorate) {
+    /// Returns whether it has sent the query.
+    fn send_if_due(&mut self, cx: &mut Context, electorate: &Electorate) -> bool {
         if self.poll.epoch() != electorate.epoch() {
             self.poll.restart(electorate.epoch());
             self.resend_at = cx.now;
         }
         if cx.now < self.resend_at || !electorate.may_vote() || !electorate.has_quorum() {
-            return;
+            return false;
         }
         let age = cx.now.saturating_sub(self.started);
         self.resend_at = cx.after(age.min(MAX_RESEND_INTERVAL).max(cx.settings.retry_after));
-        let query = Message::Scan { query: self.poll.id(), session: self.session, after: self.after.clone() };
-        self.poll.ask(cx, electorate, query);
+        self.poll.ask(cx, electorate, self.query());
+        true
+    }
+
+    fn query(&self) -> Message {
+        Message::Scan { query: self.poll.id(), session: self.session, after: self.after.clone() }
     }
 }
 

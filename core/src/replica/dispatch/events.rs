@@ -10,7 +10,7 @@ use crate::replica::registers::Goal;
 use crate::replica::runtime::{Event, Origin, Output, Sender, Slot};
 use crate::transport::LinkId;
 use crate::types::{
-    Bootstrap, Entry, Error, Founding, Generation, KeyId, Lease, Register, Retired, RetiringRoster,
+    Bootstrap, Entry, Error, Founding, Generation, KeyId, Lease, Register, Retired, RetiringRoster, Seat,
     SessionId, UPGRADES,
 };
 use crate::wire::{Beat, Claim, Hello, Message, Op, PROTOCOL};
@@ -26,6 +26,7 @@ impl Replica {
             Event::ToSelf(Message::Heartbeat { number, .. }) => self.acknowledge_own(number),
             Event::Sealed(epoch) => self.transfer.persisted(cx, epoch, false),
             Event::VotesIn(epoch) => self.transfer.persisted(cx, epoch, true),
+            Event::SeatVotes(seat) => self.repeat_polls(seat),
             Event::Outranked(conflict) => self.peers.resign(cx, &self.membership, conflict),
             Event::Copied => self.stop_as_copy(),
             Event::ToSelf(ref mut message) => {
@@ -203,6 +204,16 @@ impl Replica {
         self.peers.review(cx, membership);
         self.registers.wake_all();
         self.transfer_handler().finish();
+    }
+
+    /// A seat drops queries while it is sealed. A repeat at the next tick could meet the next compaction, and so on.
+    fn repeat_polls(&mut self, seat: Seat) {
+        let (cx, electorate) = (&mut self.cx, self.peers.electorate());
+        if electorate.may_vote() && cx.rules.new_voters_are_asked_again() {
+            self.requests.scans.ask_again(cx, electorate, seat);
+            self.watches.walks.syncs.ask_again(cx, electorate, seat);
+            self.backups.coordinator.ask_again(cx, electorate, seat);
+        }
     }
 
     /// A peer's Hello was accepted.

@@ -138,6 +138,7 @@ impl Replica {
             self.compaction.handler(&mut self.cx, &mut self.registers, &self.membership, electorate).tick(
                 &self.pause,
                 needed,
+                self.transfer.voters(),
                 self.detector.misses_an_owner,
             );
         } else {

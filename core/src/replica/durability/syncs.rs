@@ -113,6 +113,13 @@ impl Syncs {
         }
     }
 
+    /// Repeats the query to a seat that has started to vote.
+    pub(crate) fn ask_again(&self, cx: &mut Context, electorate: &Electorate, seat: Seat) {
+        if let Some(poll) = &self.running {
+            poll.ask_again(cx, electorate, seat, &Message::Sync { query: poll.id() });
+        }
+    }
+
     fn send(&self, cx: &mut Context, electorate: &Electorate) {
         if let Some(poll) = &self.running {
             poll.ask(cx, electorate, Message::Sync { query: poll.id() });

@@ -7,6 +7,9 @@
 //!
 //! Higher seats step in if nothing happens. A seat whose quorum is distant starts later, and a much more distant seat
 //! does not count as lower. A drain finishes such a seat's proposals instead of waiting for it.
+//!
+//! A new epoch voids every query in progress, and a seat serves nothing until its state transfer is complete. So each
+//! epoch lasts long enough for the slowest linked seat, up to a limit.
 // See `docs/internals/protocol.md#compaction`.
 
 use std::time::Duration;
@@ -18,7 +21,8 @@ use super::pause::{Pause, Step, max_pause};
 use crate::replica::peers::{Electorate, Membership};
 use crate::replica::registers::{Registers, Vacant};
 use crate::replica::runtime::Context;
-use crate::types::{Generation, NextRoster, Seat};
+use crate::replica::time::constants::compaction::MAX_POSTPONEMENT;
+use crate::types::{Generation, NextRoster, Seat, Seats};
 
 /// The delay between failed compactions doubles at most this many times.
 const MAX_DOUBLINGS: u32 = 3;
@@ -29,11 +33,17 @@ const KEYS_PER_PAGE: usize = 100;
 /// A seat whose quorum is distant waits this many round trips, and so at least one more sweep, for a nearer seat.
 const HANDICAP: u32 = 3;
 
+/// An epoch lasts this many round trips to each linked seat: three for its state transfer, and the rest for a sync or
+/// a backup, which are the longest requests that must fit in one epoch.
+const ROUND_TRIPS_PER_EPOCH: u32 = 10;
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Compaction {
     /// No compaction starts before this time.
     not_before: Duration,
+    /// When this process learned of the current epoch. `None` if it started in that epoch.
+    epoch_since: Option<Duration>,
     /// Consecutive failed attempts. Each doubles the time until the next.
     failures: u32,
     /// Since when a compaction has been worthwhile in this epoch.
@@ -60,7 +70,7 @@ impl Compaction {
             self.not_before = cx.after(cx.settings.keep_names_for);
         }
         self.coordinator.stop();
-        self.due_since = None;
+        (self.epoch_since, self.due_since) = (Some(cx.now), None);
     }
 }
 
@@ -75,12 +85,14 @@ pub(crate) struct CompactionHandler<'a> {
 
 impl CompactionHandler<'_> {
     /// Continues the sweep for vacant keys. A seat that a failed coordinator has left frozen ends the epoch.
-    pub(crate) fn tick(&mut self, pause: &Pause, needed: usize, misses_an_owner: bool) {
+    ///
+    /// `voting` are the seats that are known to vote in this epoch.
+    pub(crate) fn tick(&mut self, pause: &Pause, needed: usize, voting: Seats, misses_an_owner: bool) {
         let may_vote = self.electorate.may_vote();
         // A store without a vote will have at least the latest floor by the time it gets one.
         let floor = if may_vote { self.registers.records().floor() } else { self.membership.roster().floor };
         if let Some(vacant) = self.registers.sweep.step(self.cx, &mut self.registers.table, floor) {
-            self.start_if_worthwhile(vacant, needed, misses_an_owner);
+            self.start_if_worthwhile(vacant, needed, voting, misses_an_owner);
         }
         if may_vote
             && pause.is_abandoned(self.cx)
@@ -90,7 +102,19 @@ impl CompactionHandler<'_> {
         }
     }
 
-    fn start_if_worthwhile(&mut self, vacant: Vacant, needed: usize, misses_an_owner: bool) {
+    /// Whether a linked seat has had too little of this epoch to serve its clients.
+    fn is_epoch_too_young(&self, voting: Seats) -> bool {
+        let Some(since) = self.compaction.epoch_since else { return false };
+        let (cx, age) = (&*self.cx, self.cx.now.saturating_sub(since));
+        let least_age = |link| cx.probes.round_trip_to(link).saturating_mul(ROUND_TRIPS_PER_EPOCH);
+        let mut linked = self.electorate.voters().iter();
+        age < MAX_POSTPONEMENT
+            && linked.any(|&(seat, link)| !voting.contains(seat) || age < least_age(link))
+            && cx.rules.epochs_outlast_transfers()
+    }
+
+    fn start_if_worthwhile(&mut self, vacant: Vacant, needed: usize, voting: Seats, misses_an_owner: bool) {
+        let is_early = self.is_epoch_too_young(voting);
         let is_possible = self.electorate.may_vote()
             && self.electorate.voters().len() + 1 >= needed
             && !self.registers.records().has_entry(&NextRoster::register(self.membership.epoch()));
@@ -108,7 +132,8 @@ impl CompactionHandler<'_> {
         let spent = self.registers.table.spent.len().saturating_mul(KEYS_PER_PAGE);
         let is_worthwhile = frees_keys || spent >= threshold;
         let distance = cx.probes.quorum_distance().filter(|_| cx.rules.near_seats_compact());
-        let is_waiting = is_worthwhile && (distance.is_none() || cx.now >= compaction.not_before);
+        let is_waiting =
+            is_worthwhile && !is_early && (distance.is_none() || cx.now >= compaction.not_before);
         compaction.due_since = is_waiting.then(|| compaction.due_since.unwrap_or(cx.now));
         // Higher seats step in later, in case a lower one has a hung disk or too few links.
         let lower = electorate.voters().iter().filter(|(seat, _)| Some(*seat) < electorate.own());

@@ -120,6 +120,18 @@ impl Coordinator {
         }
     }
 
+    /// Repeats a backup's first step to a seat that has started to vote. Only a seat that has that step takes the next.
+    pub(crate) fn ask_again(&self, cx: &mut Context, electorate: &Electorate, seat: Seat) {
+        if let Some(poll) = self.poll.as_ref().filter(|_| self.step == Some(Step::Drain)) {
+            poll.ask_again(
+                cx,
+                electorate,
+                seat,
+                &Message::Pause { query: poll.id(), step: Step::Drain as u32 },
+            );
+        }
+    }
+
     pub(crate) fn record(&mut self, ack: Ack) {
         if let Some(poll) = self.poll.as_mut().filter(|_| self.step == Some(ack.step)) {
             poll.record(ack.seat, ack.query, ack.progress);

@@ -74,6 +74,14 @@ impl<T> Poll<T> {
         }
     }
 
+    /// Repeats the query to another seat, if that is a linked voter and has not replied.
+    pub(crate) fn ask_again(&self, cx: &mut Context, electorate: &Electorate, seat: Seat, query: &Message) {
+        let is_missing = self.epoch == electorate.epoch() && self.reply_of(seat).is_none();
+        if let Some(link) = electorate.voter(seat).filter(|_| is_missing) {
+            cx.outbox.send(&[link], query);
+        }
+    }
+
     /// Like [`ask`](Self::ask), but also to those that have replied.
     pub(crate) fn ask_all(&self, cx: &mut Context, electorate: &Electorate, query: Message) {
         cx.outbox.send(electorate.voter_links(), &query);

@@ -108,6 +108,11 @@ impl StateTransfer {
         }
     }
 
+    /// The seats that are known to vote in this epoch.
+    pub(crate) fn voters(&self) -> Seats {
+        self.voters
+    }
+
     /// A link is down. The transfer starts again on the next one.
     pub(crate) fn link_lost(&mut self, link: LinkId) {
         self.transfers.remove(&link);
@@ -265,6 +270,7 @@ impl TransferHandler<'_> {
         self.transfer.transfers.clear();
         emit_when_durable(self.cx, Event::VotesIn(self.membership.epoch()));
         self.offer(&self.peers.seat_links());
+        self.cx.me.seat.into_iter().for_each(|own| self.cx.emit(Event::SeatVotes(own)));
     }
 
     /// A seat requests this store's state, or one part of it.
@@ -295,6 +301,7 @@ impl TransferHandler<'_> {
             // That seat dropped all queries and forwarded entries until it had a vote under this roster.
             registers.attempts.resend_to(cx, registers.records(), link);
             registers.attempts.home_lost(&registers.table.records, claim.seat);
+            cx.emit(Event::SeatVotes(claim.seat));
         }
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::ids::{Origin, Slot};
 use crate::transport::LinkId;
-use crate::types::{Epoch, Error, Generation, Incarnation, Lease, SessionId};
+use crate::types::{Epoch, Error, Generation, Incarnation, Lease, Seat, SessionId};
 use crate::wire::{Conflict, Hello, Message, Outcome};
 
 /// A notification from one component to others. It is dispatched before the next input.
@@ -16,6 +16,8 @@ pub(crate) enum Event {
     Sealed(Epoch),
     /// It has also durably recorded that it votes in that epoch.
     VotesIn(Epoch),
+    /// A seat, which may be this one, has started to vote in the current epoch.
+    SeatVotes(Seat),
     /// This process has to give way to another, and a batch has shown that their stores are separate copies.
     Outranked(Conflict),
     /// A request has finished.

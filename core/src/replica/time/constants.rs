@@ -212,6 +212,14 @@ pub(crate) mod schedule {
     pub(crate) const IDLE_FOR: Duration = Duration::from_secs(60);
 }
 
+/// The start of a compaction.
+pub(crate) mod compaction {
+    use super::Duration;
+
+    /// The age of an epoch from which no seat can postpone the next compaction any more.
+    pub(crate) const MAX_POSTPONEMENT: Duration = Duration::from_secs(5);
+}
+
 /// The coordinator of a pause.
 pub(crate) mod coordinator {
     use super::Duration;

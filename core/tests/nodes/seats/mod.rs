@@ -2,6 +2,8 @@
 
 mod compaction;
 mod disks;
+#[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
+mod frequent_compactions;
 mod membership;
 mod quota;
 pub(crate) mod restore;

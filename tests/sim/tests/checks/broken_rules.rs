@@ -75,6 +75,8 @@ const BY_STEPS: &[&str] = &[
     "latest_contact_counts",
     "any_voter_confirms",
     "late_clock_replies_count",
+    "epochs_outlast_transfers",
+    "new_voters_are_asked_again",
     "durations_count_from_quorum",
     "refuse_copies",
     "timeouts_follow_pace",
