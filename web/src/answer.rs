@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use paxoskv_core::codec::{Head, Writer};
+use paxoskv_core::recipes::LockStatus;
 use paxoskv_core::{
     BucketKind, Chosen, Error, Expiry, Found, Generation, Key, Listed, Loss, NodeId, PrefixEvent,
     SeatRelease, SeatState, SeatStatus, SessionId, State, Status, Upgrade, Usage, Value,
@@ -152,15 +153,25 @@ impl Plain for Chosen {
     }
 }
 
+impl Plain for LockStatus {
+    fn write(&self, w: &mut Writer) {
+        object(w, &[("mode", &self.mode.name()), ("limit", &self.mode.limit()), ("waiters", &self.waiters)]);
+    }
+}
+
+/// Only the holder of a lock has `lock`.
 impl Plain for Listed {
     fn write(&self, w: &mut Writer) {
         let (key, value, found) = (Raw(self.key.cbor()), Raw(self.found.cbor()), &self.found);
-        let (generation, owner) = (found.generation(), found.owner());
-        entry(
-            w,
-            &[("key", &key), ("generation", &generation), ("value", &value), ("owner", &owner)],
-            Some(found),
-        );
+        let (generation, owner, lock) = (found.generation(), found.owner(), self.lock_status());
+        let all: [(&str, &dyn Plain); 5] = [
+            ("key", &key),
+            ("generation", &generation),
+            ("value", &value),
+            ("owner", &owner),
+            ("lock", &lock),
+        ];
+        entry(w, &all[..all.len() - usize::from(lock.is_none())], Some(found));
     }
 }
 

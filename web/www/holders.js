@@ -6,7 +6,8 @@ import { redraw } from "./redraw.js";
 import { show } from "./value.js";
 
 /**
- * @typedef {{ name: unknown, value: unknown, token: number, session: string | null, since?: string }} Held
+ * @typedef {{ name: unknown, value: unknown, token: number, session: string | null, since?: string }} Entry
+ * @typedef {Entry & { mode?: string, limit?: number, waiters?: number }} Held
  * @typedef {{ locks?: Held[], elections?: Held[], more: boolean, stale?: boolean }} Listing
  */
 
@@ -98,17 +99,31 @@ function drawFailure(error) {
 }
 
 /** @param {{ kind: string, held: Held }} item */
-function row({ kind, held: { name, value, token, session, since } }) {
+function row({ kind, held }) {
+  const { name, value, token, session, since } = held;
   const holder = value === true ? "no description" : text(value);
   return el(
     "tr",
     {},
     el("th", { scope: "row" }, code(text(name))),
-    el("td", { class: "kind" }, kind),
+    el("td", { class: "kind" }, ...describeKind(kind, held).map((line) => el("p", {}, line))),
     el("td", { class: "holder" }, el("p", {}, holder), el("p", { class: "hint" }, code(session ?? ""))),
     el("td", { class: "since" }, since ? new Date(since).toLocaleString() : "unknown"),
     el("td", { class: "fence" }, String(token)),
   );
+}
+
+/**
+ * Lines such as "counting lock", "limit 2" and "1 waiting". The node omits what the seats do not know.
+ *
+ * @param {string} kind
+ * @param {Held} held
+ */
+function describeKind(kind, { mode, limit, waiters }) {
+  const lines = [mode ? `${mode} ${kind}` : kind];
+  if (mode === "counting") lines.push(`limit ${limit}`);
+  if (waiters !== undefined) lines.push(`${waiters.toLocaleString("en")} waiting`);
+  return lines;
 }
 
 /**

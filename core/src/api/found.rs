@@ -6,7 +6,9 @@ use serde::de::DeserializeOwned;
 
 use crate::codec::{deserialize, display};
 use crate::rules::Rules;
-use crate::types::{Entry, Error, Generation, Key, KeyVersion, Lease, RequestId, SessionId, Value};
+use crate::types::{
+    Entry, Error, Generation, Key, KeyVersion, Lease, LockStatus, RequestId, SessionId, Value,
+};
 use crate::wire::Version;
 
 /// A key's value, with its generation and leases.
@@ -16,6 +18,8 @@ pub struct Found {
     key: Key,
     entry: Entry,
     generation: Generation,
+    /// Set only in a listing of locks. It is here because users can build a `Listed`.
+    pub(super) lock: Option<LockStatus>,
 }
 
 impl PartialEq for Found {
@@ -26,7 +30,12 @@ impl PartialEq for Found {
 
 impl Found {
     pub(super) fn new(key: Key, entry: Entry, generation: Generation) -> Self {
-        Self { key, entry, generation }
+        Self { key, entry, generation, lock: None }
+    }
+
+    /// Presents the entry as that of a holder of the lock `name`.
+    pub(crate) fn of_holder(self, name: Key, status: LockStatus) -> Self {
+        Self { key: name, lock: Some(status), ..self }
     }
 
     pub(crate) fn entry(&self) -> &Entry {

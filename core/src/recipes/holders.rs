@@ -2,12 +2,10 @@
 
 use super::gate::is_waiting_at;
 use super::line::entry::{self, admitted};
-use super::marked::{gate, name_of_gate, writer_at_gate};
-use super::request::MaxHolders;
+use super::marked::{gate, writer_at_gate};
+use crate::api::Found;
 use crate::api::call::Call;
-use crate::api::{Found, Listed};
-use crate::codec::Reader;
-use crate::types::{Error, Key, KeyId, RequestId, SessionId};
+use crate::types::{Error, KeyId, RequestId, SessionId};
 use crate::wire::{Op, Version};
 
 /// A session's requests for a claim that hold it, or may be about to.
@@ -62,48 +60,4 @@ pub(super) async fn is_waiting(call: &Call, id: &KeyId) -> Result<bool, Error> {
     let Some(name) = id.line_name() else { return is_waiting_at(call, id).await };
     let line = entry::list(call, name).await?;
     Ok(entry::holders(&line).iter().all(|holder| holder.key.cbor() != id.key()))
-}
-
-/// Turns the lock bucket's keys into holders, with the lock's name as key and the fencing token as generation.
-pub(super) fn list_holders(keys: &mut Vec<Listed>, has_more: bool) -> Vec<Listed> {
-    list(keys, has_more, true)
-}
-
-/// Like `list_holders`, without the exclusive ones.
-pub(super) fn list_sharers(keys: &mut Vec<Listed>, has_more: bool) -> Vec<Listed> {
-    list(keys, has_more, false)
-}
-
-fn list(keys: &mut Vec<Listed>, has_more: bool, with_exclusive: bool) -> Vec<Listed> {
-    let (mut holders, mut listed) = (Vec::new(), 0);
-    let is_same_line =
-        |a: &Listed, b: &Listed| name_of_line(a).is_some() && name_of_line(a) == name_of_line(b);
-    for group in keys.chunk_by(is_same_line) {
-        let mut add =
-            |name: &str, found| holders.extend(Key::new(name).ok().map(|key| Listed { key, found }));
-        let first = &group[0];
-        match (name_of_line(first), name_of_gate(first.key.cbor())) {
-            // The line may continue on the next page.
-            (Some(_), _) if has_more && listed + group.len() == keys.len() => break,
-            (Some(name), _) => {
-                for holder in entry::holders(&entry::in_order(group.to_vec())) {
-                    if with_exclusive || holder.value.max_holders != MaxHolders::EXCLUSIVE {
-                        add(name, holder.as_holder());
-                    }
-                }
-            }
-            _ if !with_exclusive => {}
-            (None, Some(name)) => writer_at_gate(&first.found).into_iter().for_each(|found| add(name, found)),
-            (None, None) => holders.extend(first.found.owner().map(|_| first.clone())),
-        }
-        listed += group.len();
-    }
-    keys.drain(..listed);
-    holders
-}
-
-/// The lock in whose line or places a key is.
-fn name_of_line(listed: &Listed) -> Option<&str> {
-    let mut key = Reader::new(listed.key.cbor());
-    key.array_of(2).and_then(|()| key.text()).ok()
 }

@@ -4,8 +4,8 @@ use std::future::IntoFuture;
 use std::pin::pin;
 
 use super::draining::unless_draining;
-use super::holders::{list_holders, list_sharers};
 use super::holding::{Holding, holding};
+use super::lock_listing::{list_holders, list_sharers};
 use super::release::release;
 use super::request::{MaxHolders, Request};
 use super::taking::{Otherwise, request};
@@ -95,6 +95,7 @@ impl Cluster {
     ///
     /// In each item, the key is the lock's name, the value is the holder's [description](Lock::held_by), the generation
     /// is its fencing token, and the owner is its session. A shared or counting lock appears once per holder.
+    /// [`Listed::lock_status`](crate::Listed::lock_status) has its mode, its limit and the number of waiters.
     pub fn locks(&self) -> Keys {
         self.keys("").library(LOCKS).meaning(list_holders)
     }

@@ -40,6 +40,7 @@ mod holding;
 mod intent;
 mod line;
 mod lock;
+mod lock_listing;
 mod loss_notice;
 mod mailbox;
 mod marked;
@@ -54,6 +55,7 @@ mod tenure;
 use crate::Cluster;
 
 pub use crate::deprecated::recipes::*;
+pub use crate::types::{LockMode, LockStatus};
 pub use barrier::{Barrier, BarrierWait};
 pub use election::{CallLeader, Campaign, Election, Leadership};
 pub use holding::Holding;

@@ -71,6 +71,7 @@ const KINDS = {
   limit: kind(`a whole number from 1 to ${MAX_COUNT}`, isWithin(1, MAX_COUNT)),
   ifAvailable: FLAG,
   steal: FLAG,
+  details: FLAG,
   by: TEXT,
   ttl: kind("whole milliseconds, from 1,000 (1 second) to 86,400,000 (24 hours)", isWithin(1_000, 86_400_000)),
   // Messages.

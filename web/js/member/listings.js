@@ -14,7 +14,7 @@ import { Iteration, retryOverloaded } from "./calls.js";
  * @param {string} method
  * @param {unknown} options
  * @param {string} names Its other options.
- * @returns {ListOptions & { bucket: string }}
+ * @returns {ListOptions & { bucket: string, details?: boolean }}
  */
 export function readListOptions(method, options, names) {
   const checked = read(method, options, `consistent local ${names}`);
@@ -28,11 +28,12 @@ export function readListOptions(method, options, names) {
  * @param {Tab} tab
  * @param {ListOptions} options
  * @param {(core: Tab["node"]["core"], left: number, freshness: object) => any} begin
+ * @param {(item: any) => unknown} [show] Converts each item.
  * @returns {Iteration & { stale: boolean }}
  */
-export function listing(tab, { timeout, signal, consistent = false, local = false }, begin) {
+export function listing(tab, { timeout, signal, consistent = false, local = false }, begin, show) {
   const freshness = { consistent, local, markStale: () => void (result.stale = true) };
-  const open = (/** @type {number} */ left) => tab.iterate((core) => begin(core, left, freshness), signal);
+  const open = (/** @type {number} */ left) => tab.iterate((core) => begin(core, left, freshness), signal, show);
   let [items, hasStarted] = [open(timeout), false];
   const start = (/** @type {number} */ left) => {
     if (hasStarted) items = open(left);

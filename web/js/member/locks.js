@@ -9,6 +9,7 @@ import { read, text } from "../common/options.js";
 import { Iteration, retryOverloaded } from "./calls.js";
 import { fromCluster, hold } from "./held.js";
 import { listing, readListOptions } from "./listings.js";
+import { presentHolder, queuedHolders } from "./lock_details.js";
 import { listQueue, takeInTurn } from "./queue_port.js";
 import { openSession } from "./session.js";
 
@@ -69,13 +70,14 @@ function show(tab, request, over) {
 
 /** Who holds locks. */
 export function holders(tab, options) {
-  const { timeout, signal, ...mode } = readListOptions("locks", options, "timeout signal");
-  if (!tab.plan.queues) return listing(tab, { timeout, signal, ...mode }, (core, ...how) => core.locks(false, ...how));
+  const { timeout, signal, details = false, ...mode } = readListOptions("locks", options, "timeout signal details");
+  const present = (holder) => presentHolder(holder, details);
+  const begin = (core, ...how) => core.locks(false, ...how);
+  if (!tab.plan.queues) return listing(tab, { timeout, signal, ...mode }, begin, present);
   let rows;
   const queued = new Iteration(async (...signals) => {
-    rows ??= (await listQueue(tab, timeout, ...signals)).held;
-    const row = rows.shift();
-    return row && { key: row.name, value: row.by, generation: row.token, owner: row.session };
+    rows ??= queuedHolders(await listQueue(tab, timeout, ...signals)).map(present);
+    return rows.shift();
   }, signal);
   return Object.assign(queued, { stale: false });
 }

@@ -343,6 +343,16 @@ export interface LockInfo {
   clientId: string;
 }
 
+/** What `locks({ details: true })` adds to each holder. */
+export interface LockDetails {
+  /** `"counting"` if the holder has named a `limit` above 1. */
+  mode: "exclusive" | "shared" | "counting";
+  /** The most holders that this one accepts: 1 if it is exclusive, and `undefined` if it is shared. */
+  limit: number | undefined;
+  /** The number of requests that wait for the lock, or `undefined` if the seats do not store them. */
+  waiters: number | undefined;
+}
+
 /** For `lock`. */
 export interface LockOptions extends HoldOptions {
   /**
@@ -492,11 +502,13 @@ export interface Cluster extends Disposes {
   ): Promise<R>;
   /** @deprecated `held` may be `null` with these options. Declare them with `satisfies`, or set `ifAvailable`. */
   lock<R>(name: string, options: LockOptions | undefined, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
+  /** The locks that are held, each with its holder's mode and limit, and the number of waiters. */
+  locks(options: TimedOptions & ListOptions & { details: true }): Iteration<Listed<string | true> & LockDetails> & MaybeStale;
   /**
    * The locks that are held: `key` is a lock's name, `value` is what its holder gave as `by`, or
    * `true`, `generation` is its fencing token, and `owner` is its holder's session. A shared lock is there once for each holder.
    */
-  locks(options?: TimedOptions & ListOptions): Iteration<Listed<string | true>> & MaybeStale;
+  locks(options?: TimedOptions & ListOptions & { details?: boolean | undefined }): Iteration<Listed<string | true>> & MaybeStale;
   /**
    * Like `navigator.locks.query()`. `held` are the holders in the whole cluster, and `pending` the requests that wait in this browser. With
    * native nodes or `memory`, a request of another tab is there once it has waited for 50 ms.

@@ -29,3 +29,24 @@ test("listings are stale and warn once the quorum is lost", async (t) => {
   assert.equal(mock.calls.filter((call) => /may be stale/.test(call.arguments[0])).length, 1);
   await assert.rejects(read(one.keys("", { consistent: true, timeout: 100 })), { code: "NoQuorum" });
 });
+
+test("locks have their mode, limit and waiters on request", async (t) => {
+  const cluster = await join("details", { clusterSize: 1, transport: [], memory: true, sessionGrace: 600_000 });
+  t.after(() => cluster.leave());
+  const list = async (options) => {
+    const all = [];
+    for await (const holder of cluster.locks(options)) all.push(holder);
+    return all;
+  };
+  const details = async () => (await list({ details: true })).map(({ mode, limit, waiters }) => [mode, limit, waiters]);
+  assert.deepEqual(await cluster.lock("alone", details), [["exclusive", 1, undefined]]);
+  assert.deepEqual(await cluster.lock("store", { mode: "shared" }, details), [["shared", undefined, 0]]);
+  let waiter;
+  await cluster.lock("pool", { limit: 2 }, async () => {
+    waiter = cluster.lock("pool", () => {});
+    while ((await details())[0][2] === 0) await new Promise(setImmediate);
+    assert.deepEqual(await details(), [["counting", 2, 1]]);
+    assert.deepEqual(Object.keys((await list())[0]).sort(), ["generation", "key", "owner", "value"]);
+  });
+  await waiter;
+});

@@ -166,6 +166,9 @@ await cluster.lock("l", shared, async (one) => {
     const holders = [];
     for await (const { key, value } of cluster.locks()) holders.push([key, value]);
     equal(holders, [["l", true], ["l", "bert"]]);
+    const details = [];
+    for await (const { mode, waiters } of cluster.locks({ details: true })) details.push([mode, waiters]);
+    equal(details, [["shared", 0], ["shared", 0]]);
   });
 });
 equal(await cluster.lock("l", { ifAvailable: true }, async () => cluster.lock("l", { ...shared, ifAvailable: true }, (held) => held)), null);

@@ -11,7 +11,7 @@ use crate::api::call::{
 use crate::api::found::Found;
 use crate::api::watch::key::Items;
 use crate::driver::Deadline;
-use crate::types::{Bucket, Error, Incarnation, Key};
+use crate::types::{Bucket, Error, Incarnation, Key, LockStatus};
 use crate::wire::{self, Op, Outcome};
 
 /// A key in a listing.
@@ -24,12 +24,14 @@ pub struct Listed {
 }
 
 impl Listed {
-    fn from_wire(wire::Listed { key, generation, entry }: wire::Listed) -> Self {
-        Self { found: Found::new(key.clone(), entry, generation), key }
+    /// Returns the mode and the number of waiters of an item of [`Cluster::locks`](crate::Cluster::locks), and `None`
+    /// for any other key.
+    pub fn lock_status(&self) -> Option<LockStatus> {
+        self.found.lock
     }
 
-    fn into_wire(self) -> wire::Listed {
-        wire::Listed { key: self.key, generation: self.found.generation(), entry: self.found.entry().clone() }
+    fn from_wire(wire::Listed { key, generation, entry }: wire::Listed) -> Self {
+        Self { found: Found::new(key.clone(), entry, generation), key }
     }
 }
 
@@ -63,6 +65,8 @@ enum Mode {
 #[derive(Default)]
 struct Page {
     items: std::vec::IntoIter<wire::Listed>,
+    /// What a [`Meaning`] has made of the items, which are then empty.
+    explained: std::vec::IntoIter<Listed>,
     is_stale: bool,
 }
 
@@ -150,8 +154,10 @@ impl Stream for Keys {
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         loop {
-            if let Some(item) = self.page.items.next() {
-                return Poll::Ready(Some(Ok(Listed::from_wire(item))));
+            if let Some(item) =
+                self.page.items.next().map(Listed::from_wire).or_else(|| self.page.explained.next())
+            {
+                return Poll::Ready(Some(Ok(item)));
             }
             let pages = self.pages.take().unwrap_or_else(|| self.begin());
             match ready!(self.pages.insert(pages).poll_next_unpin(cx)?) {
@@ -192,11 +198,16 @@ impl Listing {
         };
         self.after = items.last().map(|last| last.key.clone());
         (self.more, self.synced) = (more && !items.is_empty(), synced);
+        let mut explained = Vec::new();
         if let Some(meaning) = self.meaning {
             self.unexplained.extend(items.drain(..).map(Listed::from_wire));
-            items.extend(meaning(&mut self.unexplained, self.more).into_iter().map(Listed::into_wire));
+            explained = meaning(&mut self.unexplained, self.more);
         }
-        Ok(Page { items: items.into_iter(), is_stale: self.mode == Mode::Stale })
+        Ok(Page {
+            items: items.into_iter(),
+            explained: explained.into_iter(),
+            is_stale: self.mode == Mode::Stale,
+        })
     }
 
     fn request(&self) -> BoxFuture<Outcome> {

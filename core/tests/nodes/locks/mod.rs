@@ -8,6 +8,7 @@ mod distant;
 mod exclusion;
 mod leftovers;
 mod lines;
+mod listings;
 mod long_lines;
 mod remote;
 mod rosters;

@@ -4,6 +4,7 @@ use futures::TryStreamExt;
 use futures::future::try_join_all;
 use paxoskv::json;
 use paxoskv::json::ordered::{Json, objects};
+use paxoskv::recipes::LockMode;
 use paxoskv::{Cluster, Keys, Listed};
 
 use super::deadline::{Deadline, timed};
@@ -132,8 +133,20 @@ fn json_line(mut object: Json, is_stale: bool) -> String {
 fn describe(held: &Json, name: &str) -> String {
     let mut words = vec![display_json(&held[name]), format!("token {}", held["token"])];
     words.extend(Some(display_json(&held["value"])).filter(|_| held["value"] != Json::Bool(true)));
+    // Scripts count columns from either end, so this one follows the only column of free text.
+    words.extend(describe_mode(held));
     words.extend(held["since"].as_str().map(|since| format!("since {since}")));
     words.join("  ")
+}
+
+/// Formats a lock's mode as `counting, limit 2, 1 waiting`. An exclusive lock whose waiters are unknown needs none.
+fn describe_mode(held: &Json) -> Option<String> {
+    let (mode, waiters) = (held["mode"].as_str()?, held.get("waiters"));
+    let is_exclusive = mode == LockMode::Exclusive.name();
+    let mut words = vec![mode.to_owned()];
+    words.extend(held.get("limit").filter(|_| !is_exclusive).map(|limit| format!("limit {limit}")));
+    words.extend(waiters.map(|waiters| format!("{waiters} waiting")));
+    (!is_exclusive || waiters.is_some()).then(|| words.join(", "))
 }
 
 /// Formats a name or a holder's value as `keys` formats a key.

@@ -131,6 +131,14 @@ fn holds(kind: &str, held: &Listed) -> Json {
     if let Some(since) = found.held_since().and_then(|since| UNIX_EPOCH.checked_add(since)) {
         object["since"] = humantime::format_rfc3339_seconds(since).to_string().into();
     }
+    if let Some(lock) = held.lock_status() {
+        object["mode"] = lock.mode.name().into();
+        for (name, number) in [("limit", lock.mode.limit()), ("waiters", lock.waiters)] {
+            if let Some(number) = number {
+                object[name] = u64::from(number).into();
+            }
+        }
+    }
     object
 }
 

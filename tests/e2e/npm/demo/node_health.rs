@@ -45,6 +45,7 @@ fn health_follows_the_cluster_and_writes_nothing() {
     tab.shows("#holders-note", "2 held.");
     tab.shows("#holders tr:first-child th:not(:has(img))", r"<img src=x>\u{202e}gol");
     tab.shows("#holders tr:first-child .holder", "anna");
+    tab.shows("#holders tr:first-child .kind", "exclusive lock");
     tab.shows("#holders tr:last-child", "chairleaderben");
     // The node counts every request. Only this test has posted, and the playground has not started to watch.
     let metrics = String::from_utf8(ask(&node, "GET /metrics", &[], b"").body).unwrap();
@@ -59,6 +60,9 @@ fn health_follows_the_cluster_and_writes_nothing() {
     }
     tab.shows("#holders-note", "122 held. These are the 100 oldest");
     assert_eq!(tab.run("return document.querySelectorAll('#holders tr').length"), 100);
+    post("locks/pool?ttl=1h&limit=2", b"");
+    tab.fill("#holders-prefix", "pool");
+    tab.shows("#holders .kind", "counting locklimit 20 waiting");
     tab.fill("#holders-prefix", "job-119");
     tab.shows("#holders-note", "1 held with this prefix.");
 
