@@ -270,7 +270,10 @@ export interface Client extends Disposes {
   resumeSession(session: Session | string, options?: TimedOptions): Promise<Session>;
   /** Renews a session once and resolves to its TTL, which counts from this call's start. Rejects like `resumeSession`. */
   renewSession(session: Session | string, options?: TimedOptions): Promise<Milliseconds>;
-  /** Ends a session, unless it has already ended. */
+  /**
+   * Ends a session, unless it has already ended. A member's session without a TTL needs an unrestricted pass, and is
+   * left alone if it holds nothing.
+   */
   endSession(session: Session | string, options?: TimedOptions): Promise<void>;
   /** The state of the cluster, as the node sees it. */
   status(options?: TimedOptions): Promise<{

@@ -87,6 +87,8 @@ pub(super) enum Need<'a> {
     SessionOf(&'a Pass),
     /// Steal a lock or leadership. That ends the holder's session, whatever else it holds.
     Steal,
+    /// End a session that has no TTL.
+    Evict,
 }
 
 /// A verified pass. Handlers take it as an argument.
@@ -114,6 +116,10 @@ impl Rights {
             Need::ErasePrefix { bucket, prefix } => named(Action::Write, bucket, prefix),
             Need::Claim(action, name) => named(action, "", name),
             Need::Steal => unless(pass.covers(&Pass::full()), "steal needs an unrestricted pass"),
+            Need::Evict => unless(
+                pass.covers(&Pass::full()),
+                "ending a session without a TTL needs an unrestricted pass",
+            ),
             Need::Sessions => unless(pass.write, "the pass is read-only"),
             Need::SessionOf(owner) => {
                 unless(pass.covers(owner), "this session belongs to a pass with different permissions")

@@ -6,6 +6,7 @@
 //! acquiring and releasing take one round each. `compat` has what only clients of earlier releases need.
 
 mod compat;
+mod eviction;
 mod reuse;
 
 use std::future::{pending, poll_fn};
@@ -26,6 +27,7 @@ use crate::rules::Rules;
 pub use crate::types::RequestNumber;
 use crate::types::{Effect, Error, Lease, SessionId, SessionInfo, Value};
 use compat::Waiter;
+pub use eviction::evict_session;
 use reuse::Named;
 
 /// How long a request runs before it watches for its withdrawal and its session's end. Those only cut a wait short: a

@@ -5,6 +5,7 @@ mod claims;
 mod counters;
 mod counting;
 mod distant;
+mod eviction;
 mod exclusion;
 mod leftovers;
 mod lines;

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 use super::cut_off::until_cut_off;
 use super::keep_alive;
 use super::label::{Label, authorise};
-use super::sessions::{HoldQuery, NO_WAIT, gone};
+use super::sessions::{HoldQuery, NO_WAIT, gone, without_ttl};
 use crate::http::access::{Need, Rights};
 use crate::http::headers::condition::needs_absence;
 use crate::http::headers::warning::{clamp, warn};
@@ -352,7 +352,9 @@ async fn release(
     let id = query.session()?.ok_or_else(|| Problem::invalid("missing parameter: ?session=…"))?;
     let (token, deadline) = (query.token.map(Generation), Deadline::after(query.timeout));
     if !id.has_ttl() {
-        return Err(gone());
+        return Err(without_ttl(&format!(
+            "only its own node can release what it holds: to evict the holder, use DELETE /v1/sessions/{id}"
+        )));
     }
     let _permit = served.permits.for_holder()?;
     authorise(&served.cluster, id, rights, deadline, gone).await?;

@@ -7,7 +7,9 @@ use std::time::Duration;
 use axum::extract::{Path, Request, State};
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Json, Response};
-use paxoskv_core::recipes::delegated::{RequestName, RequestNumber, close_session, open_for_claim};
+use paxoskv_core::recipes::delegated::{
+    RequestName, RequestNumber, close_session, evict_session, open_for_claim,
+};
 use paxoskv_core::{Error, SessionId, Value};
 use serde::Deserialize;
 
@@ -178,7 +180,7 @@ pub(super) async fn renew(
     let id = id.parse::<SessionId>()?;
     let deadline = Deadline::after(body::query::<TimeoutQuery>(request.uri())?.timeout);
     if !id.has_ttl() {
-        return Err(gone());
+        return Err(without_ttl("only its own node can keep it alive: open one with POST /v1/sessions"));
     }
     let _permit = served.permits.for_holder()?;
     authorise(&served.cluster, id, &rights, deadline, gone).await?;
@@ -199,7 +201,7 @@ pub(super) async fn close(
     let id = id.parse::<SessionId>()?;
     let deadline = Deadline::after(body::query::<TimeoutQuery>(request.uri())?.timeout);
     if !id.has_ttl() {
-        return Err(gone());
+        return evict(&served, &rights, id, deadline).await;
     }
     let _permit = served.permits.for_holder()?;
     authorise(&served.cluster, id, &rights, deadline, gone).await?;
@@ -208,6 +210,28 @@ pub(super) async fn close(
     }
     served.quota.remove(id);
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// Ends a session that is tied to a node. That node notifies the holder.
+async fn evict(
+    served: &Served,
+    rights: &Rights,
+    id: SessionId,
+    deadline: Deadline,
+) -> Result<StatusCode, Problem> {
+    rights.require(Need::Evict)?;
+    let _permit = served.permits.for_request()?;
+    if !evict_session(&served.cluster, id, deadline.left()).await.map_err(Problem::of_change)? {
+        return Err(without_ttl(
+            "it holds nothing, so nothing was ended: if it is still open, close it in its own program, or stop that",
+        ));
+    }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// The answer for a session that is tied to a node, and that may well be alive.
+pub(super) fn without_ttl(consequence: &str) -> Problem {
+    Problem::absent(format!("this session has no TTL, and {consequence}"))
 }
 
 pub(super) fn gone() -> Problem {

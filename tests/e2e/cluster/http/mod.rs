@@ -4,6 +4,7 @@ mod access;
 mod basics;
 mod check;
 mod conditions;
+mod holders;
 mod input;
 mod keep_alive;
 mod model;

@@ -175,6 +175,8 @@ fn every_node_checks_the_scope_of_a_pass() {
             ask(&cluster.address(2), &format!("{method} /v1/kv/{key}"), &headers, b"1").is(status);
         }
     }
+    let without_ttl = format!("DELETE /v1/sessions/{}.1.0", "ab".repeat(16));
+    assert_eq!([owner, reader, all].map(|pass| at(1, pass, &without_ttl).status), [403, 403, 404]);
     at(1, all, "GET /v1/keys?bucket=$session").is(400);
 }
 
