@@ -38,6 +38,7 @@ impl NativeBuilder {
         if !self.has_settings {
             self.settings = Settings::for_peers();
         }
+        warn_of_default_times(&self.settings);
         self.settings.auto_replace = self.settings.auto_replace.or(Settings::for_peers().auto_replace);
         let size = self.cluster_size.unwrap_or(CLUSTER_SIZE);
         if Seat::new(size).is_none() {
@@ -106,6 +107,19 @@ impl NativeBuilder {
             http: self.http,
             ..native(self.cluster.clone().unwrap_or_default()).join_nobody()
         }
+    }
+}
+
+/// `..Settings::default()` replaces the longer times of `peers` unnoticed.
+fn warn_of_default_times(settings: &Settings) {
+    let times = |settings: &Settings| (settings.session_grace, settings.suspend_after);
+    if times(settings) == times(&Settings::default()) {
+        tracing::warn!(
+            "these settings have the session times of `Settings::default()`, so the grace is {:?} instead of {:?}, and \
+             a short pause can end a lock: with `peers`, start from `Settings::for_peers()`",
+            settings.session_grace,
+            Settings::for_peers().session_grace,
+        );
     }
 }
 

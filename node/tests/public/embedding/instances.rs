@@ -1,9 +1,10 @@
 //! Instances that start with a list of peers.
 
 use std::path::Path;
+use std::sync::Mutex;
 
 use futures::future::join_all;
-use paxoskv::{Error, NativeBuilder, NativeNode, Secret, StartError, native};
+use paxoskv::{Error, NativeBuilder, NativeNode, Secret, Settings, StartError, native};
 use tokio::net::TcpListener;
 
 /// Addresses of this test's own, because the whole loopback network is local on Linux.
@@ -38,6 +39,21 @@ async fn one_machine_runs_several_with_the_same_settings() {
     let nodes = start(3, &peers, data.path()).await;
     assert_eq!(nodes[0].cluster().get_or("kept", 0).await, Ok(1));
     join_all(nodes.iter().map(NativeNode::leave)).await;
+}
+
+#[tokio::test]
+async fn warns_of_settings_with_the_default_session_times() {
+    for (settings, warns) in [(Settings::default(), true), (Settings::for_peers(), false)] {
+        let (data, log) = (tempfile::tempdir().unwrap(), tempfile::NamedTempFile::new().unwrap());
+        let logger = tracing_subscriber::fmt().with_writer(Mutex::new(log.reopen().unwrap())).finish();
+        let _logging = tracing::subscriber::set_default(logger);
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let peers = [listener.local_addr().unwrap().to_string()];
+        let builder = instance(&peers, data.path()).settings(Settings { max_value: 2 << 20, ..settings });
+        builder.listener(listener).start().await.unwrap().leave().await;
+        let text = std::fs::read_to_string(log.path()).unwrap();
+        assert_eq!(text.contains("the grace is 1s instead of 8s"), warns, "{text}");
+    }
 }
 
 #[tokio::test]
