@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// The limits and timeouts of a node.
 ///
-/// Use the same sizes on all nodes of a cluster, and the same session timeouts on all seats.
+/// Use the same sizes and session times on all seats. An observer that leaves them at their defaults adopts the seats'.
 /// [`Builder::build`](crate::Builder::build) fails with an error that names any setting that is out of range.
 ///
 /// The times for retries (`forward_timeout`, `retry_after`, `backoff` and `finish_after`) apply to a fast cluster. A
@@ -61,7 +61,8 @@ pub struct Settings {
     pub session_grace: Duration,
     /// How long a session may go without a response from a quorum before it is suspended. Must be less than
     /// [`session_grace`](Self::session_grace), unless that is 0. If both have their default values, they are extended
-    /// while a quorum is slow to reply.
+    /// while a quorum is slow to reply, and an observer adopts the seats' longer times. A seat's shorter time always
+    /// applies.
     ///
     /// Default: 500 ms. Range: 10 ms to 1 day.
     pub suspend_after: Duration,
@@ -127,10 +128,18 @@ pub struct Settings {
 
 const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(60 * 60);
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+pub(crate) const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The minimum for periodic intervals. With less, a node would be busy with nothing else.
-const LEAST: Duration = Duration::from_millis(10);
+pub(crate) const LEAST: Duration = Duration::from_millis(10);
+
+/// The upper limits of the sizes, in bytes.
+pub(crate) const MAX_KEY: usize = 7 << 10;
+pub(crate) const MAX_VALUE: usize = 32 << 20;
+pub(crate) const MAX_FRAME: usize = 64 << 20;
+
+/// What a frame needs besides a key and a value, in bytes.
+const FRAME_OVERHEAD: usize = 4 << 10;
 
 /// The upper limit of any duration in the state machine, about 270 years, so that adding it to the clock cannot
 /// overflow.
@@ -191,6 +200,17 @@ impl Settings {
         self.max_links.saturating_add(UNAUTHENTICATED)
     }
 
+    /// Session times other than the defaults are the user's choice.
+    pub(crate) fn has_default_times(&self) -> bool {
+        let Self { session_grace, suspend_after, .. } = Self::default();
+        (self.session_grace, self.suspend_after) == (session_grace, suspend_after)
+    }
+
+    /// The largest value that a frame holds beside any key.
+    pub(crate) fn max_frame_value(&self) -> usize {
+        self.max_frame.saturating_sub(MAX_KEY + FRAME_OVERHEAD)
+    }
+
     /// How long a seat still acknowledges heartbeats for an epoch that it has left. No voter of the next suspects an
     /// owner before those have run out.
     pub(crate) fn overlap(&self) -> Duration {
@@ -204,9 +224,9 @@ impl Settings {
 
     fn sizes(&self) -> [Bound<usize>; 6] {
         [
-            ("max_key", self.max_key, 64, 7 << 10),
-            ("max_value", self.max_value, 64, 32 << 20),
-            ("max_frame", self.max_frame, 0, 64 << 20),
+            ("max_key", self.max_key, 64, MAX_KEY),
+            ("max_value", self.max_value, 64, MAX_VALUE),
+            ("max_frame", self.max_frame, 0, MAX_FRAME),
             ("max_requests", self.max_requests, 1, 1 << 20),
             ("max_links", self.max_links, 1, 1 << 16),
             ("keep_names", self.keep_names, 0, usize::MAX >> 4),
@@ -249,7 +269,7 @@ impl Settings {
     /// Checks only what the state machine needs: that the settings are consistent, and cause neither overflow nor a
     /// busy loop. The model check uses durations outside the public ranges.
     pub(crate) fn check(&self) -> Result<(), String> {
-        if self.max_frame < self.max_key.saturating_add(self.max_value).saturating_add(4096) {
+        if self.max_frame < self.max_key.saturating_add(self.max_value).saturating_add(FRAME_OVERHEAD) {
             return Err("the setting max_frame must be at least max_key + max_value + 4 KiB".into());
         }
         if self.suspend_after >= self.session_grace && !self.session_grace.is_zero() {

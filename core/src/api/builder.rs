@@ -37,6 +37,7 @@ struct Plan {
     entropy: Option<[u8; 32]>,
     settings: Settings,
     default_timeout: Option<Duration>,
+    keeps_session_times: bool,
     quota: Option<u64>,
     dial: Vec<String>,
     survey: Option<survey::Start>,
@@ -77,6 +78,7 @@ impl Cluster {
             entropy: None,
             settings: Settings::default(),
             default_timeout: None,
+            keeps_session_times: false,
             quota: None,
             dial: Vec::new(),
             survey: None,
@@ -181,6 +183,14 @@ impl<S, T, C> Builder<S, T, C> {
         self
     }
 
+    /// Not part of the API: an observer keeps its session times even if they equal the defaults. This is for the CLI
+    /// and JavaScript, which know whether their user has set them.
+    #[doc(hidden)]
+    pub fn keep_session_times(mut self) -> Self {
+        self.plan.keeps_session_times = true;
+        self
+    }
+
     /// Limits the size of the seat's store, in bytes. The default is the [storage's](Storage::default_quota).
     /// The storage's [capacity](Storage::max_quota) caps it. [`build`](Self::build) refuses less than 4,000.
     ///
@@ -259,6 +269,7 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
             published,
             dial,
             is_spare,
+            keeps_session_times: plan.keeps_session_times,
             survey,
             after_epoch,
         };

@@ -272,16 +272,11 @@ impl Call {
         }
     }
 
-    pub(crate) fn check_key_size(&self, id: &KeyId) -> Result<(), Error> {
-        let limit = self.cluster.shared.settings.max_key;
-        if id.fits(limit) { Ok(()) } else { check_size("key", id.key().len(), limit) }
-    }
-
     /// Validates the target, and warns if its key is ambiguous.
     pub(super) fn key_id(&self, target: Target) -> Result<KeyId, Error> {
         let is_system = target.bucket.as_ref().is_ok_and(Bucket::is_system);
         let id = KeyId::new(target.bucket?, target.key?);
-        self.check_key_size(&id)?;
+        self.check_key(&id)?;
         if !is_system {
             self.cluster.shared.key_warnings.check(id.key(), &self.cluster);
         }

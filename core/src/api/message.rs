@@ -8,7 +8,7 @@ use futures::{Stream, StreamExt, stream};
 use serde::de::DeserializeOwned;
 
 use super::argument::IntoValue;
-use super::call::{BoxFuture, Call, Caller, check_size, due_method, timeout_method, unexpected};
+use super::call::{BoxFuture, Call, Caller, due_method, timeout_method, unexpected};
 use super::{Cluster, Session};
 use crate::driver::{Command, Deadline};
 use crate::types::{Error, SessionId, Value};
@@ -109,7 +109,7 @@ impl IntoFuture for CallMember {
 
 /// Sends a message from the node's own session.
 async fn send(call: Call, to: SessionId, value: Value, asks: bool) -> Result<Option<Value>, Error> {
-    check_size("message", value.cbor().len(), call.cluster.shared.settings.max_value)?;
+    call.check_value("message", &value).await?;
     let from = call.cluster.session().due(call.due).await?.id();
     match call.run(Op::Send { mail: Mail { to, from, value, asks, relay: true } }).await? {
         Outcome::Answered { value } => Ok(value),
@@ -184,7 +184,7 @@ impl Received {
     pub async fn answer(mut self, answer: impl IntoValue) -> Result<(), Error> {
         let (value, call) =
             (answer.into_value()?, Call { cluster: self.cluster.clone(), due: Deadline::NEVER });
-        check_size("answer", value.cbor().len(), call.cluster.shared.settings.max_value)?;
+        call.check_known_value("answer", &value)?;
         if let Some(number) = self.number.take() {
             call.run_boxed(Op::Answer { number, value: Some(value) }).await?;
         }

@@ -11,11 +11,13 @@
 //! `argument` and `owned` convert their arguments, `found` has the results of reads, and `ambiguous_keys` warns about
 //! keys that another language would encode differently. `admission` lets the host refuse writes. `registration` keeps a
 //! key registered, in a `background` task. `lock_counters` erases what idle locks have left, and `lock_waiters` groups
-//! the requests that wait in one line. `drain` lets holders stop before the node leaves.
+//! the requests that wait in one line. `drain` lets holders stop before the node leaves. `adopted` checks sizes against
+//! the seats' limits.
 
 mod admin;
 #[cfg(feature = "admission")]
 mod admission;
+mod adopted;
 mod ambiguous_keys;
 mod argument;
 mod background;

@@ -64,6 +64,7 @@ pub(crate) struct Driver<S, T, C> {
     pub(crate) published: Arc<Published>,
     pub(crate) dial: Vec<String>,
     pub(crate) is_spare: bool,
+    pub(crate) keeps_session_times: bool,
     pub(crate) survey: Option<Box<dyn survey::Gate>>,
     pub(crate) after_epoch: Option<AfterEpoch>,
 }
@@ -98,6 +99,9 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let mut replica = Box::new(Replica::new(self.setup, loaded)?);
         if self.storage.is_exclusive() {
             replica.mark_exclusive();
+        }
+        if self.keeps_session_times {
+            replica.keep_session_times();
         }
         if has_records {
             // A poll that loads records uses no other port, so a native node can make it on a blocking thread.

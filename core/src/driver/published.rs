@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use crate::replica::Liveness;
+use crate::replica::{Adopted, Liveness};
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::timer::{Moment, WallClock};
@@ -56,6 +56,7 @@ pub(crate) struct State {
     sessions: Map<u64, NodeSession>,
     ttl_sessions: Map<u64, TtlSession>,
     liveness: Liveness,
+    adopted: Option<Adopted>,
     /// Shows a warning to a user who sees no logs.
     warn: Option<fn(&str)>,
     /// Whether a handle has seen the deadline of `liveness` pass. Remembered because the wall clock may be set back.
@@ -291,6 +292,14 @@ impl Published {
                 warn("the disk is stalled");
             }
         }
+    }
+
+    pub(super) fn set_adopted(&self, adopted: Option<Adopted>) {
+        self.state().adopted = adopted;
+    }
+
+    pub(crate) fn adopted(&self) -> Option<Adopted> {
+        self.state().adopted
     }
 
     pub(crate) fn cluster_id(&self) -> Option<ClusterId> {

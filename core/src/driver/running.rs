@@ -14,7 +14,7 @@ use super::command::{AfterEpoch, Command, Task};
 use super::pending::{Awaits, Pending, Reply};
 use super::published::Published;
 use super::survey::Gate;
-use crate::replica::{Input, Liveness, Output, Replica};
+use crate::replica::{Adopted, Input, Liveness, Output, Replica};
 use crate::storage::{Batch, Storage, StorageError};
 use crate::timer::{Moment, Timer, earlier};
 use crate::transport::{Event, Transport};
@@ -56,8 +56,9 @@ pub(super) struct Running<'a, T, C> {
     leaving: Vec<oneshot::Sender<()>>,
     is_leaving: bool,
     failed: Option<Error>,
-    /// The last published value.
+    /// The last published values.
     liveness: Liveness,
+    adopted: Option<Adopted>,
     /// When the batch in flight was started.
     persisting_since: Duration,
     /// The number of persisted batches, and their total duration.
@@ -95,6 +96,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             is_leaving: false,
             failed: None,
             liveness: Liveness::default(),
+            adopted: None,
             persisting_since: Duration::ZERO,
             persisted: (0, Duration::ZERO),
             quota_due: Duration::ZERO,
@@ -302,6 +304,10 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         if self.liveness != self.replica.liveness() {
             self.liveness = self.replica.liveness();
             self.published.set_liveness(self.liveness);
+        }
+        if self.adopted != self.replica.adopted() {
+            self.adopted = self.replica.adopted();
+            self.published.set_adopted(self.adopted);
         }
         let (batches, batch_time) = self.persisted;
         let counters = Counters { batches, batch_time, ..self.replica.counters() };

@@ -33,7 +33,7 @@ fn key_of(election: &str) -> Result<KeyId, Error> {
 
 /// Marks an election as served, permanently. This precedes the campaign, so that no call to its winner is refused.
 pub(super) async fn mark_served(call: &Call, election: &str) -> Result<(), Error> {
-    call.check_key_size(&key_of(&name_of(election, Generation(u64::MAX)))?)?;
+    call.check_key(&key_of(&name_of(election, Generation(u64::MAX)))?)?;
     let put = call.cluster.put(election, true).bucket(SERVED).due(call.due);
     // A mark alone holds nothing.
     put.await.map(drop).map_err(|error| error.with_effect(Effect::None))

@@ -30,7 +30,7 @@
 //! |---|---|
 //! | `dispatch` | Routes inputs, messages, timers and events to the components |
 //! | `room` | The reports and pulls that a room's seating requests |
-//! | `health` | The exchange of quotas, and findings |
+//! | `health` | The exchange of quotas and settings, and findings |
 //! | `maintenance` | Pauses, backups, compaction |
 //! | `reconfig` | Bootstrap, state transfer, waiting for a seat |
 //! | `liveness` | Sessions, the failure detector, TTL expiry, mailboxes |
@@ -75,15 +75,15 @@ use durability::{CatchUp, Digests, Expected, RoundZero, Stall, Store};
 #[allow(deprecated)]
 pub use durability::{Contents, new_store, new_store_at};
 pub use durability::{stored_acceptor, stored_epoch, stored_key};
-use health::Quotas;
+use health::{Adoption, Quotas};
 use liveness::{Expiry, FailureDetector, Mailboxes, Sessions};
 use maintenance::{Backups, Compaction, Pause};
 use peers::{Membership, Peers};
 use reconfig::{Bootstrapper, Snapshots, Spare, StateTransfer};
 use registers::{Registers, rosters};
+pub(crate) use runtime::{Adopted, Liveness, Timer, Timers};
 use runtime::{Context, Event, Outbox};
 pub use runtime::{Input, Output, Setup};
-pub(crate) use runtime::{Liveness, Timer, Timers};
 pub(crate) use time::constants::remote::MAX_HEAD_START;
 use time::{Pace, Probes};
 
@@ -118,6 +118,7 @@ pub struct Replica {
     compaction: Compaction,
     status: Published,
     quotas: Quotas,
+    adoption: Adoption,
     rest: Rest,
     notices: room::Notices,
     freshness: room::Freshness,
@@ -225,6 +226,7 @@ impl Replica {
             compaction: Compaction::default(),
             status: Published::default(),
             quotas: Quotas::default(),
+            adoption: Adoption::new(&cx.settings),
             rest: Rest::default(),
             notices: room::Notices::default(),
             freshness: room::Freshness::default(),
@@ -233,6 +235,9 @@ impl Replica {
         };
         if replica.store.was_frozen(replica.membership.epoch()) && rules.persist_bound() {
             replica.pause.restore_frozen(&mut replica.registers);
+        }
+        if replica.cx.me.seat.is_some() {
+            replica.store.start_with_grace(replica.cx.settings.session_grace);
         }
         replica.peers.review(&mut replica.cx, &replica.membership);
         replica.publish_vote();

@@ -83,6 +83,20 @@ super::group::group! { $ leases:
     ///
     /// Counterexample: the seats restart, inherit nothing, and end a session whose owner still relies on a heartbeat.
     grants_are_durable: GrantsAreDurable,
+    /// An owner uses the shortest `suspend_after` that any seat has last reported, not only those of its quorum.
+    ///
+    /// Counterexample: one seat has a short time. The owner is cut off, and a second seat restarts with that time from
+    /// a store that has no record of its grace. The two end the session while the owner still relies on it.
+    owners_use_shortest_time: OwnersUseShortestTime,
+    /// A seat that restarts with a shorter grace first waits for the one that it had.
+    ///
+    /// Counterexample: an owner is cut off, a quorum restarts with short times, and ends the session before the owner
+    /// has given up.
+    grace_survives_restarts: GraceSurvivesRestarts,
+    /// A seat that begins to vote with other stores first waits for the longest grace that any store has announced.
+    ///
+    /// Counterexample: an owner is cut off, and a cluster of one seat grows by two that have short times.
+    grace_is_inherited: GraceIsInherited,
     /// A seat counts no silence during an extension that it has granted.
     extensions_delay_suspicion: ExtensionsDelaySuspicion,
     /// After a restart or a reconfiguration, a seat waits for every extension that may have been granted before.

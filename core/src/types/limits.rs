@@ -32,7 +32,8 @@ impl Capacity {
     }
 }
 
-/// What a seat announces about itself, so that any seat can name the cause of a limit. No decision depends on it.
+/// What a seat announces about itself, so that any seat can name the cause of a limit, and observers can adopt its
+/// settings. Agreement does not depend on it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Limits {
     /// The quota that its operator has set, in bytes.

@@ -2,7 +2,7 @@
 
 use super::erase::latch_of;
 use super::replace::swapped;
-use crate::api::call::{BoxFuture, Try, check_size};
+use crate::api::call::{BoxFuture, Try};
 use crate::api::{Chosen, Erase, Swap};
 use crate::types::{Effect, Error, KeyVersion, SwapId};
 use crate::wire::{Op, Outcome};
@@ -62,7 +62,7 @@ fn swap(swap: Swap, attempt: Try<Swap, Option<Chosen>>) -> BoxFuture<Option<Chos
         let call = swap.caller.begin();
         let (id, expected, value, request) =
             (call.key_id(swap.target)?, swap.version, swap.value?, attempt.id.into());
-        check_size("value", value.cbor().len(), call.cluster.shared.settings.max_value)?;
+        call.check_value("value", &value).await?;
         let send = |is_retry| {
             call.run(Op::Swap { id: id.clone(), expected, value: Some(value.clone()), request, is_retry })
         };

@@ -13,7 +13,7 @@ use super::sliding::write::SlidingWrite;
 use super::write::{overwrite, put, set_from};
 use crate::api::argument::IntoKey;
 use crate::api::call::{
-    BoxFuture, Call, Caller, Target, bucket_method, check_size, due_method, library_method, timeout_method,
+    BoxFuture, Call, Caller, Target, bucket_method, due_method, library_method, timeout_method,
 };
 use crate::api::found::Chosen;
 use crate::api::session::Session;
@@ -249,7 +249,7 @@ impl Put {
         let bucket = self.target.bucket.clone()?;
         let id = call.key_id(self.target)?;
         let value = self.value?;
-        check_size("value", value.cbor().len(), call.cluster.shared.settings.max_value)?;
+        call.check_value("value", &value).await?;
         for session in self.unchecked {
             Box::pin(call.cluster.shared.opened.check(&call, session)).await?;
         }

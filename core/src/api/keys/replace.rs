@@ -2,7 +2,7 @@
 
 use super::lanes::Lane;
 use crate::api::Cluster;
-use crate::api::call::{Call, check_size, unexpected};
+use crate::api::call::{Call, unexpected};
 use crate::api::found::{Chosen, Found};
 use crate::types::{Error, Key, KeyId, KeyVersion, Value};
 use crate::wire::{Op, Outcome};
@@ -54,7 +54,7 @@ impl Call {
         expected: KeyVersion,
         value: Value,
     ) -> Result<Option<Chosen>, Error> {
-        check_size("value", value.cbor().len(), self.cluster.shared.settings.max_value)?;
+        self.check_value("value", &value).await?;
         swapped(id.to_key(), self.replace(id, expected, Some(value)).await?)
     }
 }

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use super::sliding::Sliding;
 use super::sliding::swap::SlidingSwap;
 use super::sliding::write::SlidingWrite;
-use crate::api::call::{BoxFuture, Caller, Limit, Target, Try, bucket_method, check_size, timeout_method};
+use crate::api::call::{BoxFuture, Caller, Limit, Target, Try, bucket_method, timeout_method};
 use crate::api::{Chosen, Cluster, Found, IntoKey, IntoValue, Put, Session};
 use crate::codec::Form;
 use crate::types::{Bucket, Error, Key, KeyVersion, SessionId, Value};
@@ -237,10 +237,9 @@ impl<'a> Update<'a> {
     async fn run(mut self) -> Result<Chosen, Error> {
         let call = self.caller.clone().begin();
         let id = call.key_id(self.target.clone())?;
-        let limit = call.cluster.shared.settings.max_value;
         let mut change = |old: Option<&Found>| {
             (self.change)(old, self.form)
-                .and_then(|value| check_size("value", value.cbor().len(), limit).map(|()| value))
+                .and_then(|value| call.check_known_value("value", &value).map(|()| value))
         };
         if let Some(sliding) = self.sliding {
             sliding.check(self.leases.is_empty())?;

@@ -67,6 +67,7 @@ impl Replica {
                 self.record_activity();
                 self.update_probed_seats();
                 self.quota_handler().review_quotas();
+                self.adopt_settings();
                 self.propose_seats();
                 self.spare.retry_if_lost(&mut self.cx, &self.membership, &self.peers);
                 self.registers.repeat_places(&mut self.cx, self.peers.electorate());
@@ -186,9 +187,13 @@ impl Replica {
 
     /// The state transfer is complete, and this seat votes under the latest roster from now on.
     pub(super) fn start_voting(&mut self) {
+        let has_other_stores = !self.membership.keeps_its_quorums();
+        if has_other_stores && self.cx.rules.grace_is_inherited() {
+            let grace = self.quota_handler().longest_grace();
+            self.outwait_grace(grace);
+        }
         let (cx, membership) = (&mut self.cx, &mut self.membership);
         self.transfer.adopt_revisions(cx, &mut self.registers);
-        let has_other_stores = !membership.keeps_its_quorums();
         if has_other_stores {
             self.detector.inherit_extensions(cx, self.registers.records());
         }
@@ -220,7 +225,10 @@ impl Replica {
     fn handle_linked(&mut self, link: LinkId, hello: &Hello) {
         let (cx, electorate, records) = (&mut self.cx, self.peers.electorate(), self.registers.records());
         self.detector.linked(cx, hello.incarnation());
-        let Some(claim) = hello.claim else { return self.report_isolation(link) };
+        let Some(claim) = hello.claim else {
+            self.quota_handler().send_settings(link);
+            return self.report_isolation(link);
+        };
         bootstrap::send_rosters(&mut cx.outbox, &self.membership, records, link, hello);
         if electorate.own() != Some(claim.seat) {
             self.registers.attempts.resend_to(cx, records, link);
@@ -251,6 +259,7 @@ impl Replica {
         self.remote.ask_elsewhere(cx, electorate, link);
         self.mailboxes.link_lost(cx, link);
         self.sessions.link_lost(link);
+        self.adoption.link_lost(link);
         self.catch_up.link_lost(link, hello.and_then(|hello| hello.claim).map(|claim| claim.store));
         self.transfer.link_lost(link);
         self.snapshots.forget(link);

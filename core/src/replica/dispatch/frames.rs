@@ -163,7 +163,7 @@ impl Replica {
             Message::Probe {} => cx.probes.request(),
             Message::Receiving {} => cx.probes.record_progress(cx.now, link),
             Message::Quotas { quotas, size } => self.quota_handler().handle_quotas(link, &quotas, size),
-            Message::Limits { limits } => self.quota_handler().handle_limits(link, *limits),
+            Message::Limits { limits } => self.handle_limits(link, *limits),
             Message::Paths { direct, relayed } => self.peers.record_paths(link, direct, relayed),
             Message::Isolated {} => self.handle_isolated(link),
             Message::Addresses { claim, revision, addresses } => {

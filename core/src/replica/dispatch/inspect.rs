@@ -39,6 +39,7 @@ impl Replica {
             spare: _,
             store: _,
             quotas: _,
+            adoption: _,
             // Heartbeats, local sessions and their messages: time does not advance for them.
             sessions: _,
             expiry: _,

@@ -20,6 +20,7 @@
 //! | `maintenance` | Pauses, backups and compactions |
 //! | `progress` | The checks after each input, and what is published |
 //! | `quotas` | The quota and the problems that the host reports |
+//! | `settings` | The settings that observers adopt, and the longer grace that a seat waits for |
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
 //! | `inspect` | Read-only views for the driver, the simulation and the model checker |
 
@@ -37,6 +38,7 @@ mod queues;
 mod quotas;
 mod rest;
 mod seats;
+mod settings;
 mod stopping;
 mod syncs;
 mod timers;

@@ -15,6 +15,8 @@ impl Replica {
         let was_paused = was_paused(&self.cx.settings, self.gap_since(previous));
         if self.cx.started.is_some() {
             self.count_towards_ttls(elapsed, was_paused);
+        } else if self.cx.me.seat.is_some() && self.cx.rules.grace_survives_restarts() {
+            self.outwait_grace(self.store.grace.recorded());
         }
         let cx = &mut self.cx;
         if cx.started.is_none() {
@@ -134,6 +136,7 @@ impl Replica {
         self.peers.check_refusal(cx, &self.membership);
         self.backups.tick(cx, &mut self.registers.table.records);
         if cx.me.seat.is_some() {
+            self.store.set_grace(cx.now, cx.settings.session_grace);
             let (electorate, needed) = (self.peers.electorate(), self.seats_to_compact());
             self.compaction.handler(&mut self.cx, &mut self.registers, &self.membership, electorate).tick(
                 &self.pause,

@@ -9,6 +9,7 @@
 //! | `reports` | The fast path of a sync |
 //! | `retention` | When receipts and the rows of ended sessions expire |
 //! | `ttl_timers` | When each TTL session may expire |
+//! | `grace` | The longest session grace on which an owner may still rely |
 //! | `digests` | Noticing that another seat has decided differently |
 //! | `stall` | Noticing a disk that hangs |
 //! | `round_zero` | When a restarted seat may skip phase 1 again |
@@ -16,6 +17,7 @@
 pub(crate) mod catch_up;
 mod contents;
 pub(crate) mod digests;
+mod grace;
 pub(crate) mod reports;
 mod retention;
 mod round_zero;

@@ -3,6 +3,8 @@
 //! * the smallest of the seats' highest quotas, so that each seat can catch up once it has its space back;
 //! * the most for which a quorum has room now, so that writes are refused before full disks end the quorum.
 
+use std::time::Duration;
+
 use super::findings::{Reporter, settings};
 use super::known::{KnownQuota, Quotas};
 use crate::replica::durability::{CatchUp, Stall};
@@ -78,6 +80,23 @@ impl QuotaHandler<'_> {
             if known.limits.replace(limits).is_none() && release != Release::OWN {
                 tracing::info!("{} runs release {release}, and this seat {}", known.claim.seat, Release::OWN);
             }
+        }
+    }
+
+    /// The longest session grace that a seat or a linked store has announced.
+    pub(crate) fn longest_grace(&self) -> Duration {
+        let announced =
+            self.quotas.0.iter().filter_map(|known| settings::Announced::read(known.limits.as_ref()?));
+        announced.map(|store| store.session_grace).max().unwrap_or_default()
+    }
+
+    /// Sends an observer the settings that it may adopt.
+    pub(crate) fn send_settings(&mut self, link: LinkId) {
+        if let Some(own) = self.quotas.position(self.cx.me.claim())
+            && let Some(limits) = &self.quotas.0[own].limits
+        {
+            let limits = Limits { settings: limits.settings.clone(), ..Limits::default() };
+            self.cx.outbox.send(&[link], &Message::Limits { limits: Box::new(limits) });
         }
     }
 

@@ -124,10 +124,13 @@ fn key(encoded: Vec<u8>) -> KeyId {
     KeyId::new(Bucket::system(BUCKET), Key::from_canonical(encoded))
 }
 
-/// Session times other than the defaults are the user's choice.
 pub(super) fn is_enabled(settings: &Settings) -> bool {
-    let Settings { session_grace, suspend_after, .. } = Settings::default();
-    (settings.session_grace, settings.suspend_after) == (session_grace, suspend_after)
+    settings.has_default_times()
+}
+
+/// The count in a heartbeat's number, which holds only its low bits. `last` is the count of the latest one sent.
+pub(super) fn count_of(number: u64, last: u64) -> u64 {
+    last.saturating_sub(last.wrapping_sub(number) % (1 << EPISODE_SHIFT))
 }
 
 /// A heartbeat, and how much later it counts at this seat.

@@ -158,6 +158,15 @@ pub struct Setup {
     pub entropy: [u8; 32],
 }
 
+/// An observer's limits, once it knows those of the seats.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Adopted {
+    pub(crate) max_key: usize,
+    pub(crate) max_value: usize,
+    /// The time from the suspension of a session until the seats can end it.
+    pub(crate) notice: Duration,
+}
+
 /// The state that all sessions of a node share.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Liveness {

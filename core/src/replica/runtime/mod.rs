@@ -15,7 +15,7 @@ mod timers;
 pub(crate) use context::{Context, Identity, own_session};
 pub(crate) use event::Event;
 pub(crate) use ids::{Origin, Slot};
-pub(crate) use io::Liveness;
+pub(crate) use io::{Adopted, Liveness};
 pub use io::{Input, Output, Setup};
 pub(crate) use lists::take_list;
 pub(crate) use outbox::{FRAME, LONG_MESSAGE, MAX_WAITING, Outbox, slow_link_time};

@@ -18,6 +18,7 @@ mod shared_renewals;
 mod short_lived;
 mod site;
 mod stealing;
+mod times;
 mod turns;
 mod uncontended;
 mod upgrade;

@@ -6,13 +6,16 @@ use std::time::Duration;
 
 use futures::future::RemoteHandle;
 use futures::task::LocalSpawnExt;
-use paxoskv_core::memory::{MemoryStorage, Network};
+use paxoskv_core::memory::{MemoryStorage, MemoryTransport, Network};
 use paxoskv_core::recipes::LockGuard;
-use paxoskv_core::transport::Event;
+use paxoskv_core::storage::Batch;
+use paxoskv_core::transport::{Event, Joined, NoTransport};
 use paxoskv_core::wire::{Message, OLDEST_PROTOCOL, read_frame, write_frame};
-use paxoskv_core::{Cluster, Error, Settings, Timer};
+use paxoskv_core::{Builder, Cluster, Error, Settings, Storage, Timer, Value};
 
-use paxoskv_support::virtual_time::{Begun, SlowStorage, World};
+use paxoskv_support::virtual_time::{Begun, SlowStorage, VirtualTimer, World};
+
+type NodeBuilder = Builder<SlowStorage, Joined<NoTransport, MemoryTransport>, VirtualTimer>;
 
 pub(super) const OBSERVER: u8 = 4;
 pub(super) const OTHER_OBSERVER: u8 = 5;
@@ -106,13 +109,34 @@ impl Site {
     }
 
     pub(super) fn start(&mut self, host: u8, settings: Settings) {
+        self.start_as(host, settings, |builder| builder);
+    }
+
+    /// Starts a spare with an empty store, in place of the host's node.
+    pub(super) fn start_spare(&mut self, host: u8, settings: Settings) {
+        self.stop(host, Stop::Kill);
+        self.stores.remove(&host);
+        self.start_as(host, settings, Builder::spare);
+    }
+
+    /// Removes a named record from the store of a seat that is down.
+    pub(super) fn remove_record(&mut self, seat: u8, name: &str) {
+        let (mut store, key) = (self.stores[&seat].clone(), Value::new(name).unwrap().cbor().to_vec());
+        self.run(async move {
+            let opening = store.open().await.unwrap().opening;
+            store.apply(Batch { opening, puts: Vec::new(), removes: vec![key] }).await.unwrap();
+        });
+    }
+
+    pub(super) fn start_as(&mut self, host: u8, settings: Settings, change: fn(NodeBuilder) -> NodeBuilder) {
         self.starts += 1;
         let (inner, timer) = (self.stores.entry(host).or_default().clone(), self.world.timer.clone());
         let builder =
             self.world.node(&host.to_string()).storage(SlowStorage { inner, timer, write: self.sync });
         let builder =
             builder.dial(["1", "2", "3"].map(String::from)).entropy([self.starts; 32]).settings(settings);
-        let (node, driver) = if host < OBSERVER { builder.seat(host) } else { builder }.build().unwrap();
+        let (node, driver) =
+            change(if host < OBSERVER { builder.seat(host) } else { builder }).build().unwrap();
         self.nodes.insert(host, (node, self.world.spawner().spawn_local_with_handle(driver).unwrap()));
         self.world.settle();
     }

@@ -6,6 +6,8 @@ mod keys;
 mod missed_erases;
 mod numbers;
 mod prefix_erase;
+#[cfg(not(target_family = "wasm"))]
+mod sizes;
 mod swaps;
 mod text_updates;
 mod update_if;

@@ -2,7 +2,7 @@
 
 use super::refresh::Refresh;
 use super::{Mismatch, Sliding};
-use crate::api::call::{BoxFuture, Call, check_size};
+use crate::api::call::{BoxFuture, Call};
 use crate::api::found::{Chosen, State};
 use crate::types::{Effect, Error, KeyId, KeyVersion, Value};
 use crate::wire::Op;
@@ -26,7 +26,7 @@ impl SlidingSwap {
     ) -> Result<Option<Chosen>, Error> {
         let Self { call, id, expected, value, mut sliding, is_retry } = self;
         sliding.check(true)?;
-        check_size("value", value.cbor().len(), call.cluster.shared.settings.max_value)?;
+        call.check_value("value", &value).await?;
         let State { found, generation, .. } = call.state(Op::Get { id: id.clone() }).await?;
         // The TTL of an entry that does not exist yet cannot be checked, so the swap loses as of the read.
         if generation < expected.generation || generation == expected.generation && found.is_none() {

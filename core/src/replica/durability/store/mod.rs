@@ -5,6 +5,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
+use super::grace::Grace;
 use super::retention::Retention;
 use super::ttl_timers::TtlTimers;
 use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
@@ -86,6 +87,8 @@ pub(crate) struct Store {
     dirty_seen: Vec<StoreId>,
     /// [`CURSOR_DELAY`] after the oldest unwritten change to `seen`, which joins any earlier write.
     lazy_since: Option<Duration>,
+    /// Written with `meta`.
+    pub(crate) grace: Grace,
     pub(crate) retention: Retention,
     pub(crate) ttl_timers: TtlTimers,
 }
@@ -113,6 +116,7 @@ impl Store {
             seen,
             dirty_seen,
             lazy_since: None,
+            grace: Grace::default(),
             retention: Retention::default(),
             ttl_timers: TtlTimers::default(),
         }
@@ -199,6 +203,7 @@ impl Store {
             key if *key == fences_key() => {
                 registers.fences.load(decode(&record.value).map_err(damaged)?);
             }
+            key if *key == Grace::key() => self.grace.load(&record.value).map_err(damaged)?,
             key if *key == Retention::key() => self.retention.load(&record.value).map_err(damaged)?,
             key if *key == TtlTimers::clock_key() => {
                 self.ttl_timers.load_clock(&record.value).map_err(damaged)?
@@ -225,6 +230,22 @@ impl Store {
     pub(crate) fn vote_in(&mut self, rules: Rules, epoch: Epoch) {
         (self.voted_in, self.meta_is_dirty) = (epoch, true);
         self.raise_format(rules);
+    }
+
+    /// Adds the seat's grace to the batch that records this boot. An earlier boot may have had a longer one.
+    pub(crate) fn start_with_grace(&mut self, own: Duration) {
+        let grace = if self.meta.boot > 1 { own.max(self.grace.recorded()) } else { own };
+        self.set_grace(Duration::ZERO, grace);
+    }
+
+    /// See [`Grace::keep`].
+    pub(crate) fn keep_grace(&mut self, now: Duration, grace: Duration) {
+        self.meta_is_dirty |= self.grace.keep(now, grace);
+    }
+
+    /// See [`Grace::set`].
+    pub(crate) fn set_grace(&mut self, now: Duration, grace: Duration) {
+        self.meta_is_dirty |= self.grace.set(now, grace);
     }
 
     /// For the rest of that epoch, this store accepts only the next roster, which may have a floor.
@@ -338,6 +359,7 @@ impl Store {
                 }
                 let frozen_in = self.frozen_in.as_ref();
                 puts.extend(frozen_in.map(|epoch| Record { key: frozen_key(), value: encode(epoch) }));
+                puts.extend(self.grace.to_record());
             }
             puts.extend(self.retention.take_dirty());
             let fences = registers.fences.take_dirty();

@@ -1,7 +1,9 @@
 //! The settings with which one seat can limit the others or their clients, and the release that they come with.
 
+use std::time::Duration;
+
 use super::{Store, group, list};
-use crate::settings::{Settings, millis};
+use crate::settings::{DAY, Settings, millis};
 use crate::types::{Finding, Limits, Release, Severity};
 
 /// How a setting that is switched off is announced.
@@ -81,7 +83,7 @@ const COMPARED: &[Compared] = &[
         value: |settings| millis(settings.suspend_after),
         severity: Severity::Problem,
         causes: Some("LeaseEnded"),
-        effect: "every lock holder adopts the shortest until it restarts",
+        effect: "every lock holder adopts the shortest",
     },
     Compared {
         name: "auto_replace",
@@ -111,6 +113,31 @@ const COMPARED: &[Compared] = &[
 
 pub(crate) fn values(settings: &Settings) -> Vec<u64> {
     COMPARED.iter().map(|setting| (setting.value)(settings)).chain([Release::OWN.0]).collect()
+}
+
+/// The settings of another store that this node acts on.
+#[derive(Clone, Copy)]
+pub(in crate::replica::health) struct Announced {
+    pub(in crate::replica::health) max_key: usize,
+    pub(in crate::replica::health) max_value: usize,
+    pub(in crate::replica::health) max_frame: usize,
+    pub(in crate::replica::health) session_grace: Duration,
+    pub(in crate::replica::health) suspend_after: Duration,
+}
+
+impl Announced {
+    pub(in crate::replica::health) fn read(limits: &Limits) -> Option<Self> {
+        let value = |name| limits.settings.get(COMPARED.iter().position(|setting| setting.name == name)?);
+        let size = |name| value(name).map(|bytes| usize::try_from(*bytes).unwrap_or(usize::MAX));
+        let time = |name| value(name).map(|time| Duration::from_millis(*time).min(DAY));
+        Some(Self {
+            max_key: size("max_key")?,
+            max_value: size("max_value")?,
+            max_frame: size("max_frame")?,
+            session_grace: time("session_grace")?,
+            suspend_after: time("suspend_after")?,
+        })
+    }
 }
 
 pub(in crate::replica::health) fn release(limits: &Limits) -> Release {

@@ -23,6 +23,8 @@ pub(super) struct Incarnations {
     latest: Map<NodeId, u64>,
     /// The earliest time from which silence counts. Since then this seat has been running with its vote.
     counting_since: Duration,
+    /// Silence counts from no earlier than this either, because owners may rely on a longer grace than this seat's.
+    not_before: Duration,
     /// The ends of the last pauses of this process, oldest first.
     resumed: [Duration; MAX_PAUSES],
     /// Since when this seat has had a quorum.
@@ -52,6 +54,10 @@ impl Incarnations {
 
     pub(super) fn delay_grace(&mut self, delay: Duration) {
         self.counting_since = self.counting_since.saturating_add(delay);
+    }
+
+    pub(super) fn count_from(&mut self, time: Duration) {
+        self.not_before = self.not_before.max(time);
     }
 
     pub(super) fn record_resumed(&mut self, cx: &Context) {
@@ -149,7 +155,7 @@ impl Incarnations {
         if known.is_some_and(|known| known.links > 0) {
             return None;
         }
-        let heard = known.map_or(Duration::ZERO, |known| known.heard);
+        let heard = known.map_or(Duration::ZERO, |known| known.heard).max(self.not_before);
         let (since, [oldest, .., latest]) = (heard.max(self.counting_since).max(connected), self.resumed);
         let is_starved = since < oldest;
         Some(cx.now.saturating_sub(if is_starved { oldest } else { since.max(latest) }))

@@ -94,6 +94,11 @@ impl FailureDetector {
         self.incarnations.delay_grace(settings.overlap());
     }
 
+    /// Counts no silence before `time`, whatever restarts the grace meanwhile.
+    pub(crate) fn count_from(&mut self, time: Duration) {
+        self.incarnations.count_from(time);
+    }
+
     /// Assumes that every recorded extension is granted until the end of the overlap.
     pub(crate) fn inherit_extensions(&mut self, cx: &Context, records: &Records) {
         if cx.rules.extensions_are_inherited() {

@@ -12,6 +12,7 @@
 mod demand;
 mod episodes;
 mod schedule;
+mod times;
 
 use std::time::Duration;
 
@@ -31,6 +32,7 @@ use crate::wire::{Message, Terms};
 use demand::Demand;
 use episodes::Episodes;
 use schedule::Schedule;
+use times::{Report, Times};
 
 /// After this many late acknowledgements without a timely quorum, the node logs a warning.
 const WARN_AFTER: u32 = 20;
@@ -54,8 +56,9 @@ pub(crate) struct Sessions {
     episodes: Episodes,
     schedule: Schedule,
     heartbeats: Vec<(u64, Heartbeat)>,
-    /// The send time of the latest heartbeat that a quorum has acknowledged, plus its extension.
-    acknowledged: Option<Moment>,
+    acknowledged: Option<Acknowledged>,
+    times: Times,
+    /// What `times` gave at the last acknowledgement.
     suspend_after: Duration,
     suspended: bool,
     suspensions: u64,
@@ -68,6 +71,21 @@ struct Open {
     call: CallId,
     published: Option<SessionState>,
     ended: bool,
+}
+
+/// The heartbeat that a quorum has acknowledged for the longest.
+#[derive(Clone, Copy)]
+struct Acknowledged {
+    /// Its send time, plus its extension.
+    since: Moment,
+    /// How long it counts from then. A longer `suspend_after` applies only to later acknowledgements.
+    timeout: Duration,
+}
+
+impl Acknowledged {
+    fn deadline(self) -> Moment {
+        self.since.after(self.timeout)
+    }
 }
 
 #[derive(Clone)]
@@ -83,17 +101,18 @@ struct Heartbeat {
 struct Grant {
     seat: Seat,
     epoch: Epoch,
-    extension: Duration,
+    /// The seat's `suspend_after`, plus any extension.
+    time: Duration,
 }
 
 impl Heartbeat {
-    /// Adds an acknowledgement. Returns the longest extension that a quorum of its epoch has granted, if one has.
+    /// Adds an acknowledgement. Returns the longest time that a quorum of its epoch has granted, if one has.
     fn record(&mut self, new: Grant, quorum: u64) -> Option<Duration> {
         let epoch = new.epoch;
         self.grants.retain(|old| old.seat != new.seat || old.epoch.0 % 2 != epoch.0 % 2);
         debug_assert!(self.grants.iter().filter(|old| old.seat == new.seat).count() <= 1);
         self.grants.push(new);
-        let times = || self.grants.iter().filter(|grant| grant.epoch == epoch).map(|grant| grant.extension);
+        let times = || self.grants.iter().filter(|grant| grant.epoch == epoch).map(|grant| grant.time);
         times().filter(|time| times().filter(|other| other >= time).count() as u64 >= quorum).max()
     }
 }
@@ -113,11 +132,22 @@ impl Sessions {
             schedule: Schedule::default(),
             heartbeats: Vec::new(),
             acknowledged: None,
+            times: Times::new(suspend_after),
             suspend_after,
             suspended: true,
             suspensions: 0,
             late_acks: 0,
         }
+    }
+
+    /// From now on the seats' `suspend_after` applies even if it is longer than this node's.
+    pub(crate) fn follow_seats(&mut self) {
+        self.times.follows_seats = true;
+    }
+
+    /// The extension to ask for. Seats with longer times than the defaults grant none.
+    fn wanted_level(&self, now: Duration) -> Level {
+        if self.suspend_after > Level::NONE.timeout() { Level::NONE } else { self.demand.level(now) }
     }
 
     /// Opens a session. The call is answered once a quorum has acknowledged a heartbeat.
@@ -166,7 +196,7 @@ impl Sessions {
 
     /// Whether heartbeats go on without a session. Extended ones would cause writes.
     fn continues_idle(&self, cx: &Context) -> bool {
-        self.schedule.is_in_use(cx.now) && self.demand.level(cx.now) == Level::NONE
+        self.schedule.is_in_use(cx.now) && self.wanted_level(cx.now) == Level::NONE
     }
 
     fn schedule_suspension(&self, timers: &mut Timers) {
@@ -250,7 +280,8 @@ impl Sessions {
 
     fn send_heartbeat(&mut self, cx: &mut Context, electorate: &Electorate) {
         self.count += 1;
-        let number = self.episodes.next_heartbeat(cx.now, self.demand.level(cx.now), self.count);
+        self.times.seats = electorate.seats().count();
+        let number = self.episodes.next_heartbeat(cx.now, self.wanted_level(cx.now), self.count);
         if extension::is_enabled(&cx.settings) {
             self.demand.record_sent(cx.now, number);
         }
@@ -284,7 +315,8 @@ impl Sessions {
                 _ => cx.emit(Event::ToSelf(Message::Heartbeat { number, relay: Vec::new() })),
             }
         }
-        let interval = self.schedule.interval(cx.now, self.suspend_after);
+        let timeout = self.acknowledged.map_or(self.suspend_after, |last| last.timeout);
+        let interval = self.schedule.interval(cx.now, timeout);
         // Retry sooner while suspended, because there may have been no seat that could reply.
         let interval = if self.suspended { interval.min(cx.settings.heartbeat) } else { interval };
         cx.timers.set(cx.after(interval), Timer::Heartbeat);
@@ -301,7 +333,7 @@ impl Sessions {
 
     /// Ends the episodes that are over. Call this periodically, even while no session is open.
     pub(crate) fn end_episodes(&mut self, cx: &mut Context) {
-        self.episodes.end_unused(cx, self.demand.level(cx.now));
+        self.episodes.end_unused(cx, self.wanted_level(cx.now));
     }
 
     /// Sends a heartbeat at once. The last one may have been lost with a link, and a new seat may complete a quorum.
@@ -334,29 +366,27 @@ impl Sessions {
 
     pub(crate) fn handle_ack(&mut self, cx: &mut Context, number: u64, seat: Seat, terms: Terms) {
         let Terms { epoch, quorum, suspend_after } = terms;
-        // Adopt a seat's shorter timeout, or it could end a session that is not yet suspended here.
-        let theirs = Duration::from_millis(suspend_after.max(10));
-        if theirs < self.suspend_after {
-            self.suspend_after = theirs;
-            // The next heartbeat was scheduled for the longer timeout.
-            cx.timers.set(cx.now, Timer::Heartbeat);
-        }
+        let (level, time) = (Level::of_heartbeat(number), times::from_millis(suspend_after));
+        let order = (epoch, extension::count_of(number, self.count));
+        self.times.record(seat, level, Report { order, time });
+        self.apply_times(cx);
         self.schedule.record_epoch(cx, epoch);
         self.demand.record_ack(cx.now, number, seat, quorum);
         let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else {
             return self.record_late_ack(cx);
         };
         let epoch = if cx.rules.heartbeats_of_one_roster() { epoch } else { Epoch(0) };
-        let level = Level::of_heartbeat(number);
-        let extension = theirs.saturating_sub(cx.settings.suspend_after).min(level.extension());
-        let Some(extension) = heartbeat.record(Grant { seat, epoch, extension }, quorum) else { return };
-        if extension == level.extension() {
-            self.episodes.record_granted(level, self.demand.level(cx.now));
-        }
+        let Some(granted) = heartbeat.record(Grant { seat, epoch, time }, quorum) else { return };
+        let extension = granted.saturating_sub(cx.settings.suspend_after).min(level.extension());
         let since =
             if cx.rules.heartbeats_from_sending() { heartbeat.sent.after(extension) } else { moment(cx) };
-        if self.acknowledged.is_none_or(|last| (last.steady, last.unix) < (since.steady, since.unix)) {
-            self.acknowledged = Some(since);
+        if extension == level.extension() {
+            self.episodes.record_granted(level, self.wanted_level(cx.now));
+        }
+        let new = Acknowledged { since, timeout: self.suspend_after.min(granted.saturating_sub(extension)) };
+        let end = |acknowledged: Acknowledged| (acknowledged.deadline().steady, acknowledged.deadline().unix);
+        if self.acknowledged.is_none_or(|last| end(last) < end(new)) {
+            self.acknowledged = Some(new);
         }
         if self.is_answered(cx) {
             self.late_acks = 0;
@@ -366,6 +396,17 @@ impl Sessions {
             self.record_late_ack(cx);
         }
         self.schedule_suspension(&mut cx.timers);
+    }
+
+    /// A shorter time applies at once, even to the heartbeat that is already acknowledged.
+    fn apply_times(&mut self, cx: &mut Context) {
+        let time = self.times.suspend_after(cx.rules);
+        if time < std::mem::replace(&mut self.suspend_after, time) {
+            self.acknowledged.iter_mut().for_each(|last| last.timeout = last.timeout.min(time));
+            self.schedule_suspension(&mut cx.timers);
+            // The next heartbeat was scheduled for the longer timeout.
+            cx.timers.set(cx.now, Timer::Heartbeat);
+        }
     }
 
     /// If no extension is coming, the user has to learn why no session opens.
@@ -381,7 +422,7 @@ impl Sessions {
     }
 
     fn deadline(&self) -> Option<Moment> {
-        self.acknowledged.map(|sent| sent.after(self.suspend_after))
+        self.acknowledged.map(Acknowledged::deadline)
     }
 
     fn is_answered(&self, cx: &Context) -> bool {
