@@ -42,6 +42,9 @@ impl Setup {
         if self.flag("spare") {
             builder = builder.spare();
         }
+        if self.number("sessionGrace").or(self.number("suspendAfter")).is_some() {
+            builder = builder.keep_session_times();
+        }
         builder
     }
 

@@ -102,6 +102,7 @@ pub fn native(cluster: impl Into<String>) -> NativeBuilder {
         settings: Settings::default(),
         has_settings: false,
         default_timeout: None,
+        keeps_session_times: false,
         #[cfg(feature = "_ws")]
         routes: Router::new(),
         #[cfg(feature = "_http")]
@@ -164,6 +165,7 @@ pub struct NativeBuilder {
     /// Whether the application has chosen them.
     has_settings: bool,
     default_timeout: Option<Duration>,
+    keeps_session_times: bool,
     #[cfg(feature = "_ws")]
     routes: Router,
     #[cfg(feature = "_http")]
@@ -295,6 +297,13 @@ impl NativeBuilder {
     /// Sets the node's limits and timeouts. With [`peers`](Self::peers), start from [`Settings::for_peers`].
     pub fn settings(mut self, settings: Settings) -> Self {
         (self.settings, self.has_settings) = (settings, true);
+        self
+    }
+
+    /// Not part of the API: an observer keeps its session times even if they equal the defaults. This is for the CLI.
+    #[doc(hidden)]
+    pub fn keep_session_times(mut self) -> Self {
+        self.keeps_session_times = true;
         self
     }
 }

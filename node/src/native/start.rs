@@ -86,6 +86,7 @@ impl NativeBuilder {
             libp2p,
             join,
         };
+        let builder = if self.keeps_session_times { builder.keep_session_times() } else { builder };
         let builder = builder.settings(self.settings);
         let node = NativeNode::start(builder, parts)?.opened(attempt).await?;
         seat.inspect(|_| tracing::info!("running release {}", env!("CARGO_PKG_VERSION")));

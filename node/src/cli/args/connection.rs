@@ -32,7 +32,7 @@ pub(crate) struct ConnectionArgs {
     pub(crate) ticket: Option<GivenTicket>,
     #[command(flatten)]
     pub(crate) sizes: SizeArgs,
-    /// The seats' session grace period, if it is not the default.
+    /// The session grace that the user has set. Without one, the client follows the seats.
     #[arg(skip)]
     pub(crate) session_grace: Option<Duration>,
 }

@@ -18,10 +18,10 @@ const FRAME_OVERHEAD: usize = 4 << 10;
 // The sizes that nodes and clients both check.
 #[derive(Args, Clone, Copy, Debug)]
 pub(crate) struct SizeArgs {
-    /// Largest encoded key, up to 7KiB; use one value on all nodes and clients
+    /// Largest encoded key, up to 7KiB; use one value on all nodes; by default a client adopts theirs
     #[arg(long, env = "PAXOSKV_MAX_KEY", value_name = "SIZE", default_value = "4KiB", value_parser = size(KEY_SIZES))]
     max_key: u32,
-    /// Largest encoded value to write, up to 32MiB; use one value on all nodes and clients
+    /// Largest encoded value to write, up to 32MiB; use one value on all nodes; by default a client adopts theirs
     #[arg(long, env = "PAXOSKV_MAX_VALUE", value_name = "SIZE", default_value = "1MiB",
           value_parser = size(VALUE_SIZES))]
     max_value: u32,

@@ -44,7 +44,8 @@ pub(crate) struct LockArgs {
     /// Hold the lock for this long after each renewal, even without a connection; 1s to 24h
     #[arg(long, env = "PAXOSKV_TTL", value_name = "TIME", value_parser = ttl, conflicts_with = "session_grace")]
     pub(crate) ttl: Option<Duration>,
-    /// The seats' --session-grace; the lock is lost after half of it without a quorum [default: 1s]
+    /// Give the lock up after half of this time without a quorum, or sooner if the seats require it [default: the
+    /// seats' times]
     #[arg(long, env = "PAXOSKV_SESSION_GRACE", value_name = "TIME", value_parser = time)]
     pub(crate) session_grace: Option<Duration>,
     /// Print errors as JSON

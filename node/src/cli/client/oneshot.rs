@@ -177,6 +177,7 @@ pub(crate) async fn observer_with(
     let mut settings = connection.sizes.for_client();
     if let Some(session_grace) = connection.session_grace {
         settings = Settings { session_grace, suspend_after: session_grace / 2, ..settings };
+        builder = builder.keep_session_times();
     }
     builder = builder.settings(settings);
     for address in addresses {

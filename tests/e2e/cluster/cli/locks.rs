@@ -1,7 +1,7 @@
 //! `paxoskv lock`: one command at a time, each with a higher token, whatever becomes of those who held it.
 
 use paxoskv_harness::also_over_libp2p;
-use paxoskv_harness::processes::{Cluster, Printed, Process, Signal, until};
+use paxoskv_harness::processes::{Cluster, Printed, Process, Shell, Signal, until};
 
 #[cfg(target_os = "linux")]
 also_over_libp2p!(
@@ -293,6 +293,30 @@ fn a_holder_that_stood_still_ends_its_command() {
     let ended = first.end();
     assert!(ended.failed(5).contains("lost the lock \"printer\""), "{ended:?}");
     second.close().done();
+}
+
+#[test]
+fn a_lock_without_times_of_its_own_outlasts_a_pause_of_the_seats() {
+    let cluster = Cluster::up(&["--session-grace", "10m"]);
+    let at = [1, 2, 3].map(|seat| cluster.address(seat)).join(",");
+    let [mut follower, explicit] =
+        [&["follower"][..], &["explicit", "--session-grace", "1s"]].map(|options| {
+            let lock = ["lock", "--at", &at, "--log", "paxoskv_core=info"];
+            let lock =
+                Shell::start(&[&lock[..], options, &["--", "sh", "-c", "echo held; exec cat"]].concat());
+            assert_eq!(lock.prints(0), "held");
+            lock.seats(true, 3);
+            lock
+        });
+    (1..=2).for_each(|seat| cluster.node(seat).signal(Signal::SIGSTOP));
+    let ended = explicit.end();
+    let is_lost = ended.err.iter().any(|line| line.contains("out of contact with a quorum"));
+    assert!(ended.status == Some(5) && is_lost, "{ended:?}");
+    // The links time out long after the default `suspend_after`.
+    follower.seats(false, 1);
+    (1..=2).for_each(|seat| cluster.node(seat).signal(Signal::SIGCONT));
+    assert_eq!(follower.ask("still here"), "still here");
+    follower.close().done();
 }
 
 #[test]

@@ -21,8 +21,8 @@ fn large_values_pass_through_cli_http_links_and_backups() {
     }
     cluster.complete();
     cluster.kill(3);
-    assert!(put(&cluster, 1, "cli", &value, &[]).failed(2).contains("--max-value"));
-    put(&cluster, 1, "cli", &value, &["--max-value=6MiB", "--timeout=50s"]).done();
+    assert!(put(&cluster, 1, "cli", &value, &["--max-value=2MiB"]).failed(2).contains("--max-value"));
+    put(&cluster, 1, "cli", &value, &["--timeout=50s"]).done();
     ask(&cluster.address(2), "PUT /v1/kv/http?timeout=50s", &[], value.as_bytes()).is(200);
     let over = ask(&cluster.address(2), "PUT /v1/kv/over", &[], "v".repeat(6 << 20).as_bytes()).is(413);
     assert!(over.json()["detail"].as_str().unwrap().contains("6291456"));
@@ -63,7 +63,7 @@ fn a_seat_with_smaller_limits_is_named() {
     });
     let refused = ask(&cluster.address(3), "PUT /v1/kv/k", &[], value.as_bytes()).is(413).json();
     assert!(refused["detail"].as_str().unwrap().contains("1048576"), "{refused}");
-    assert!(cluster.run(1, &["put", &key, "1"]).failed(2).contains("--max-key"));
+    assert!(cluster.run(1, &["put", &key, "1", "--max-key=4500"]).failed(2).contains("--max-key"));
     let answer = ask(&cluster.address(1), &format!("PUT /v1/kv/{key}?timeout=50s"), &[], value.as_bytes());
     assert_eq!(answer.is(200).json()["won"], true);
     let listed = cluster.run(1, &["keys", "--max-key=7KiB", "--timeout=50s"]).done();

@@ -8,7 +8,7 @@ use super::{Cluster, Shell, Signal, instead};
 pub struct Holder(Shell);
 
 impl Holder {
-    /// Takes a lock that was never held. `options` must set the seats' grace period, because the shorter one applies.
+    /// Takes a lock that was never held. The previous release needs the seats' grace period in `options`.
     pub fn start(cluster: &Cluster, program: &Path, name: &str, options: &[&str]) -> Self {
         let at = [1, 2, 3].map(|seat| cluster.address(seat)).join(",");
         let lock = ["lock", name, "--at", &at, "--log", "paxoskv_core=info"];

@@ -17,7 +17,7 @@ mod ttl;
 use std::time::{Duration, SystemTime};
 
 use paxoskv::recipes::LockGuard;
-use paxoskv::{Cluster, Error, Loss, NativeNode, Session, Settings};
+use paxoskv::{Cluster, Error, Loss, NativeNode, Session};
 use paxoskv_core::recipes::delegated::Otherwise;
 use tokio::time::Instant;
 
@@ -42,6 +42,7 @@ const TOKEN_VARIABLE: &str = "PAXOSKV_FENCING_TOKEN";
 
 /// The interval for detecting that this process was paused. It is shorter if the command has little time to exit.
 const TICK: Duration = Duration::from_millis(100);
+const MIN_TICK: Duration = Duration::from_millis(1);
 
 /// The time limit for releasing the lock, and again for leaving the cluster, which waits up to 2 s for releases.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -109,7 +110,7 @@ async fn hold(
     };
     logs::report_warnings();
     let mut command = Running::start(&args.command, (TOKEN_VARIABLE, guard.token().0.to_string()))?;
-    let ended = match supervise(&guard, &mut command, signals, time_to_exit(args.session_grace)).await {
+    let ended = match supervise(node.cluster(), &guard, &mut command, signals).await {
         Ok(ended) => ended,
         Err((loss, time)) => return Err(lost(loss, args, command.terminate(time).await)),
     };
@@ -199,30 +200,33 @@ async fn request(
     }
 }
 
-/// How long the command has to exit after the lock is lost. Half of the session grace has passed by then, and the next
-/// holder can start once all of it has. The remaining fifth is a margin for a busy machine.
-fn time_to_exit(grace: Option<Duration>) -> Duration {
-    grace.unwrap_or(Settings::default().session_grace) / 10 * 3
+/// How long the command has to exit after the lock is lost. The next holder can start after `notice`, the rest of which
+/// is a margin for a busy machine.
+fn time_to_exit(notice: Duration) -> Duration {
+    notice / 5 * 3
 }
 
 /// Waits for the command to exit, and forwards signals to it. If the lock is lost, returns the cause and the time that
 /// the command has left to exit.
 async fn supervise(
+    cluster: &Cluster,
     guard: &LockGuard,
     command: &mut Running,
     signals: &mut Signals,
-    exit_timeout: Duration,
 ) -> Result<std::io::Result<i32>, (Loss, Duration)> {
     // Time spent paused or asleep counts against `exit_timeout`.
-    let (mut last_tick, tick) = (Tick::now(), TICK.min(exit_timeout / 3));
+    let mut last_tick = Tick::now();
+    // The seats' times can change while the command runs.
+    let exit_timeout = || time_to_exit(cluster.suspension_notice());
     loop {
+        let tick = (exit_timeout() / 3).clamp(MIN_TICK, TICK);
         tokio::select! {
             // Check for a loss first: the command must not continue without the lock.
             biased;
             loss = guard.lost() => {
                 // A TTL session is suspended only when its whole TTL has passed.
                 let is_over = loss == Loss::Ended || guard.session().ttl().is_some();
-                let time = if is_over { Duration::ZERO } else { exit_timeout };
+                let time = if is_over { Duration::ZERO } else { exit_timeout() };
                 return Err((loss, time.saturating_sub(last_tick.elapsed())));
             }
             // A signal decides whether the command's descendants outlast it.
@@ -307,7 +311,7 @@ mod tests {
     #[test]
     fn command_exits_before_next_holder_starts() {
         for grace in [20, 300, 1_000, 60_000].map(Duration::from_millis) {
-            let (suspended, exit_timeout) = (grace / 2, time_to_exit(Some(grace)));
+            let (suspended, exit_timeout) = (grace / 2, time_to_exit(grace / 2));
             assert!(
                 !exit_timeout.is_zero() && suspended + exit_timeout < grace,
                 "{grace:?}: {exit_timeout:?}"
