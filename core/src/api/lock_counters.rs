@@ -16,7 +16,7 @@ use super::{Cluster, Consistency, Found, Listed, Shared};
 use crate::driver::{AfterEpoch, Command, Deadline};
 use crate::rules::Rules;
 use crate::sorted::Set;
-use crate::types::{Bucket, Class, Epoch, Error, Generation, Key, KeyId, LOCKS, SeatState};
+use crate::types::{Bucket, Class, CounterUse, Epoch, Error, Generation, Key, KeyId, LOCKS, SeatState};
 use crate::wire::{Op, Outcome};
 
 /// The time before each pass is the retention time, within these limits.
@@ -102,8 +102,9 @@ impl Call {
         counter: &Found,
     ) -> Result<(), Error> {
         let cluster = &self.cluster;
+        let period = cluster.shared.settings.keep_names_for;
         if !id.is_forgettable()
-            || !counter.entry().is_disused(cluster.unix_ms(), cluster.shared.settings.keep_names_for)
+            || !CounterUse::of(counter.entry()).is_some_and(|used| used.is_disused(cluster.unix_ms(), period))
             || cluster.has_waiters(name)
             || !is_below(read_floor(self).await?, id, counter)
         {
@@ -112,11 +113,14 @@ impl Call {
         // As in a pass, a request that this misses has a later ticket, which fails the erase.
         let keys =
             (Key::in_line(name, Class::Shared, 0, 0), Key::in_line(name, Class::Limited, u64::MAX, u64::MAX));
-        let (line, more) = self.range(Bucket::system(LOCKS), keys, Consistency::Quorum).await?;
-        if line.is_empty() && !more || !Rules::of_thread().counters_outlast_their_lines() {
-            self.erase_version(id.clone(), counter.version()).await?;
+        // The local listing saves a busy line the round trip.
+        for consistency in [Consistency::Local, Consistency::Quorum] {
+            let (line, more) = self.range(Bucket::system(LOCKS), keys.clone(), consistency).await?;
+            if (more || !line.is_empty()) && Rules::of_thread().counters_outlast_their_lines() {
+                return Ok(());
+            }
         }
-        Ok(())
+        self.erase_version(id.clone(), counter.version()).await.map(drop)
     }
 }
 

@@ -10,10 +10,7 @@ use super::taking::{Otherwise, request_key};
 use super::tenure::{Tenure, tenure_methods};
 use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method};
 use crate::api::{Cluster, Found, Get, IntoValue, Keys, SessionCall, Watch};
-use crate::types::{Error, Generation, SessionId, Value};
-
-/// The bucket of the leaders' entries.
-pub(super) const ELECTIONS: &str = "$election";
+use crate::types::{ELECTIONS, Error, Generation, SessionId, Value};
 
 holding! {
     /// The leadership of an election. Created by awaiting [`Election::campaign`].

@@ -10,12 +10,11 @@ use futures::channel::{mpsc, oneshot};
 use futures::future::{Either, select};
 use futures::{FutureExt, StreamExt, stream};
 
-use super::election::ELECTIONS;
 use super::holding::Holding;
 use super::taking::Otherwise;
 use crate::api::call::{BoxFuture, Call};
 use crate::api::{Background, Cluster, Found, Messages, Received};
-use crate::types::{Bucket, Effect, Error, Generation, Key, KeyId, SessionId};
+use crate::types::{Bucket, ELECTIONS, Effect, Error, Generation, Key, KeyId, SessionId};
 
 /// The bucket of the marks, and the start of the mailboxes' names.
 const SERVED: &str = "paxoskv.serve";

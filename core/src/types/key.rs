@@ -106,10 +106,13 @@ fn read_key<'a>(r: &mut Reader<'a>) -> Result<&'a [u8], Malformed> {
 pub struct Bucket(Cow<'static, str>);
 
 /// Reserved buckets that hold ordinary keys: the kinds of other buckets, and the state of the recipes.
-const LIBRARY: [&str; 6] = ["$bucket", "$lock", "$election", "$barrier", "$name", SESSIONS];
+const LIBRARY: [&str; 6] = ["$bucket", "$lock", ELECTIONS, "$barrier", "$name", SESSIONS];
 
 /// The buckets of locks, names and leaderships, in listing order.
-pub(crate) const CLAIMS: [&str; 3] = ["$lock", "$name", "$election"];
+pub(crate) const CLAIMS: [&str; 3] = ["$lock", "$name", ELECTIONS];
+
+/// The bucket of the leaders' entries.
+pub(crate) const ELECTIONS: &str = "$election";
 
 /// The bucket that holds the states of TTL sessions.
 pub(crate) const SESSIONS: &str = "$session";

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::{Entry, Generation, Key, KeyId};
-use crate::codec::{Head, Reader, Writer, decode};
+use crate::codec::{Head, Reader, Writer, decode, wire_struct};
 
 /// The bucket of locks.
 pub(crate) const LOCKS: &str = "$lock";
@@ -78,16 +78,25 @@ impl KeyId {
     }
 }
 
-impl Entry {
-    /// The time of a counter's last shared or counting request, in milliseconds since the Unix epoch. A new counter has
-    /// none, and release 0.1.1 overwrites it.
-    pub(crate) fn last_shared(&self) -> Option<u64> {
-        decode(self.value.cbor()).ok()
+/// A counter's value. A new counter has `true` instead, which release 0.1.1 also writes with each ticket.
+#[derive(Clone, Copy)]
+pub(crate) struct CounterUse {
+    /// The time of the last shared or counting request, in milliseconds since the Unix epoch.
+    pub(crate) last_shared: u64,
+    /// Whether the last request was exclusive. Only those gain from an end of the counter.
+    pub(crate) is_exclusive: bool,
+}
+
+wire_struct!(CounterUse { last_shared, is_exclusive });
+
+impl CounterUse {
+    pub(crate) fn of(counter: &Entry) -> Option<Self> {
+        decode(counter.value.cbor()).ok()
     }
 
-    /// Whether a counter has had only exclusive requests for `period`. It is a hint, because clocks differ and requests
+    /// Whether the counter has had no shared request for `period`. It is a hint, because clocks differ and requests
     /// race. A time far in the future counts too, or one wrong clock would keep the counter.
-    pub(crate) fn is_disused(&self, unix_ms: u64, period: Duration) -> bool {
-        self.last_shared().is_some_and(|last| Duration::from_millis(last.abs_diff(unix_ms)) >= period)
+    pub(crate) fn is_disused(self, unix_ms: u64, period: Duration) -> bool {
+        Duration::from_millis(self.last_shared.abs_diff(unix_ms)) >= period
     }
 }

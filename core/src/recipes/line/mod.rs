@@ -35,7 +35,7 @@ use super::request::{MaxHolders, Request};
 use super::taking::Otherwise;
 use crate::api::{Found, Queue, Session, Waiter, set_from};
 use crate::rules::Rules;
-use crate::types::{Error, Generation, KeyId, Value};
+use crate::types::{CounterUse, Error, Generation, KeyId, Value};
 use ahead::Ahead;
 use entry::Stage;
 use own::OwnEntry;
@@ -142,9 +142,11 @@ impl Request<'_> {
     /// Fails with `LeaseEnded` if the counter has been erased.
     async fn take_ticket(&self, Counter { id, found, offset }: &Counter) -> Result<Generation, Error> {
         self.tenure.enter_queue(self.call, Queue::Counter).await;
-        let kept = found.entry().last_shared().filter(|_| self.max_holders == MaxHolders::EXCLUSIVE);
-        let last_shared = Value::from_wire(&kept.unwrap_or_else(|| self.call.cluster.unix_ms()));
-        let set = set_from(self.call, id, found.clone(), &last_shared).await?;
+        let is_exclusive = self.max_holders == MaxHolders::EXCLUSIVE;
+        let kept = CounterUse::of(found.entry()).filter(|_| is_exclusive);
+        let last_shared = kept.map_or_else(|| self.call.cluster.unix_ms(), |kept| kept.last_shared);
+        let value = Value::from_wire(&CounterUse { last_shared, is_exclusive });
+        let set = set_from(self.call, id, found.clone(), &value).await?;
         let ticket = set.and_then(|set| id.last_ticket(set.generation(), set.found().entry()));
         Ok(Generation(ticket.ok_or(Error::LeaseEnded)?.0.saturating_add(*offset)))
     }

@@ -126,10 +126,22 @@ fn lock_once(world: &mut World, node: &Cluster) -> (Generation, bool) {
 
 #[test]
 fn an_idle_counter_ends_in_a_quiet_cluster() {
-    let (mut world, seats, shared) = quiet();
+    let (mut world, seats, _) = quiet();
+    let (before, is_fast) = lock_once(&mut world, &seats[1]);
+    assert!(!is_fast);
     world.pass(RETENTION + Duration::from_secs(15));
     let (token, is_fast) = lock_once(&mut world, &seats[1]);
-    assert!(is_fast && token > shared, "{token} after {shared}");
+    assert!(is_fast && token > before, "{token} after {before}");
+}
+
+#[test]
+fn only_an_exclusive_request_makes_a_counter_cause_a_compaction() {
+    let (mut world, seats, _) = quiet();
+    world.pass(RETENTION * 4);
+    assert_eq!(world.run(seats[0].status()).unwrap().epoch.0, 0);
+    lock_once(&mut world, &seats[1]);
+    world.pass(Duration::from_secs(15));
+    assert!(lock_once(&mut world, &seats[1]).1);
 }
 
 #[test]
@@ -162,10 +174,11 @@ fn a_lock_that_is_still_shared_causes_no_compaction() {
 fn a_lasting_reader_keeps_its_counter_through_one_compaction() {
     let (mut world, seats, _) = quiet();
     let reader = world.run(seats[1].lock("a").shared()).unwrap();
+    let first = world.begin(seats[0].lock("a").timeout(RETENTION));
     world.pass(RETENTION * 4);
     let writer = world.begin(seats[2].lock("a"));
     world.pass(RETENTION * 2);
-    assert!(!writer.is_done(), "the lock has two holders");
+    assert!(first.take().is_err() && !writer.is_done(), "the lock has two holders");
     assert_eq!(world.run(seats[0].status()).unwrap().epoch.0, 1);
     drop(reader);
     world.pass(Duration::from_secs(1));

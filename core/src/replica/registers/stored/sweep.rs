@@ -12,7 +12,7 @@ use crate::replica::policy::timeouts;
 use crate::replica::runtime::{Context, Slot};
 use crate::rules::Rules;
 use crate::storage::Record;
-use crate::types::Generation;
+use crate::types::{CounterUse, Generation};
 
 /// One step scans a sixteenth of all slots, within these limits. Requests wait while it runs.
 const MIN_STEP: usize = 1_024;
@@ -78,8 +78,9 @@ fn floor_above_tickets(record: &KeyRecord) -> Option<Generation> {
     record.id().last_ticket(held.generation(), held.entry()?).map(Generation::next)
 }
 
-fn is_disused(cx: &Context, counter: &KeyRecord) -> bool {
-    counter.held().entry().is_some_and(|entry| entry.is_disused(cx.unix_ms(), cx.settings.keep_names_for))
+fn slows_exclusive_requests(cx: &Context, counter: &KeyRecord) -> bool {
+    let used = counter.held().entry().and_then(CounterUse::of);
+    used.is_some_and(|used| used.is_exclusive && used.is_disused(cx.unix_ms(), cx.settings.keep_names_for))
 }
 
 impl Sweep {
@@ -115,7 +116,7 @@ impl Sweep {
             let above_tickets = floor_above_tickets(record).filter(|needed| *needed > floor);
             let is_freeable = is_idle(record) || above_tickets.is_some();
             let mut needed = above_tickets.unwrap_or_else(|| floor_needed(record));
-            if above_tickets.is_some() && is_disused(cx, record) {
+            if above_tickets.is_some() && slows_exclusive_requests(cx, record) {
                 needed = Generation(needed.0.saturating_add(SPARE_TICKETS));
                 self.counting.has_disused_counter = true;
             }
