@@ -17,7 +17,7 @@ use crate::timer::{Moment, WallClock};
 use crate::types::{ClusterId, Counters, Effect, Error, SessionId, SessionState, Status, StoreId};
 
 const TOO_SLOW: &str = "the seats reply too slowly for a session or lock without a TTL: use a TTL, or raise \
-                        session_grace (--session-grace, sessionGrace) and suspend_after on all nodes; the status \
+                        session_grace (--session-grace, sessionGrace) and suspend_after on all seats; the status \
                         names any seat with shorter ones";
 
 /// Reads the node's timer from any thread.

@@ -109,7 +109,7 @@ impl From<Error> for Failure {
         };
         let message = match &error {
             Error::TooLarge { what, .. } if what == "key" || what == "value" => {
-                format!("{error}; the limit is --max-{what} at the nodes, or here if it is set")
+                format!("{error}; the limit is --max-{what} at the nodes, or here if that is not the default")
             }
             _ => error.to_string(),
         };

@@ -80,8 +80,8 @@ export interface JoinOptions extends CallOptions {
    */
   sessionSilence?: Milliseconds | undefined;
   /**
-   * The sessions of a tab end when a quorum of seats has suspected it for this long. The same for all members.
-   * 90 s between tabs, where a closed or crashed tab is noticed at once anyway; with `ws` 1 s, as in native nodes.
+   * The sessions of a tab end when a quorum of seats has suspected it for this long. The same for all seats.
+   * 90 s between tabs, where a closed or crashed tab is noticed at once anyway; with `ws` that of the seats.
    */
   sessionGrace?: Milliseconds | undefined;
   /** A session, and all that is bound to it, is suspended after so long without a quorum. 75 s between tabs, else half of the grace. */
@@ -94,9 +94,9 @@ export interface JoinOptions extends CallOptions {
   peerTimeout?: Milliseconds | undefined;
   /** The time between heartbeats on such links. At least 10 ms. 500 ms unless set. */
   heartbeat?: Milliseconds | undefined;
-  /** The longest key, in bytes of its CBOR. 4 KiB unless set; the same for all members. */
+  /** The longest key, in bytes of its CBOR. 4 KiB or the seats' limit, unless set. */
   maxKey?: number | undefined;
-  /** The longest value, in bytes of its CBOR. 1 MiB unless set; the same for all members. */
+  /** The longest value, in bytes of its CBOR. 1 MiB or the seats' limit, unless set. */
   maxValue?: number | undefined;
   /** The store's size beyond which writes get `StoreFull`: at least 4,000 bytes. Memory and disk set the default. */
   quota?: number | undefined;

@@ -188,8 +188,10 @@ impl Replica {
     /// The state transfer is complete, and this seat votes under the latest roster from now on.
     pub(super) fn start_voting(&mut self) {
         let has_other_stores = !self.membership.keeps_its_quorums();
-        if has_other_stores && self.cx.rules.grace_is_inherited() {
-            let grace = self.quota_handler().longest_grace();
+        if has_other_stores
+            && self.cx.rules.grace_is_inherited()
+            && let Some(grace) = self.quota_handler().longer_grace()
+        {
             self.outwait_grace(grace);
         }
         let (cx, membership) = (&mut self.cx, &mut self.membership);

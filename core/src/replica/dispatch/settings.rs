@@ -14,7 +14,7 @@ impl Replica {
     }
 
     pub(crate) fn adopted(&self) -> Option<Adopted> {
-        self.adoption.adopted
+        self.adoption.adopted(self.sessions.shortest_report())
     }
 
     pub(super) fn handle_limits(&mut self, link: LinkId, limits: Limits) {
@@ -25,10 +25,10 @@ impl Replica {
         self.adopt_settings();
     }
 
-    /// Seats that announce nothing to observers do not record their grace either, so their times are not followed.
+    /// Longer times are followed only once a seat has announced its settings, which release 0.1.1 does not do.
     pub(super) fn adopt_settings(&mut self) {
         self.adoption.review(&mut self.cx, self.peers.electorate().claimant_links());
-        if self.adoption.takes_times && self.adoption.adopted.is_some() {
+        if self.adoption.follows_times() {
             self.sessions.follow_seats();
         }
     }

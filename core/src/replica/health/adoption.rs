@@ -3,6 +3,8 @@
 //! A seat announces its settings to an observer once per link. Sizes only grow beyond the observer's own, because a
 //! seat enforces lower ones itself. The session times come with each heartbeat acknowledgement instead.
 
+use std::time::Duration;
+
 use super::findings::settings::Announced;
 use crate::replica::runtime::{Adopted, Context};
 use crate::settings::{MAX_FRAME, MAX_KEY, MAX_VALUE, Settings};
@@ -21,12 +23,36 @@ pub(crate) struct Adoption {
     own: Settings,
     announced: Map<LinkId, Announced>,
     /// `None` until a seat has announced its settings. It outlasts the links.
-    pub(crate) adopted: Option<Adopted>,
+    adopted: Option<Adopted>,
+    /// The shortest `suspend_after` among the announcements behind `adopted`.
+    shortest: Duration,
 }
 
 impl Adoption {
     pub(crate) fn new(own: &Settings) -> Self {
-        Self { takes_times: own.has_default_times(), own: own.clone(), announced: Map::new(), adopted: None }
+        let times = |settings: &Settings| (settings.session_grace, settings.suspend_after);
+        Self {
+            takes_times: own.has_default_times() || times(own) == times(&Settings::for_peers()),
+            own: own.clone(),
+            announced: Map::new(),
+            adopted: None,
+            shortest: Duration::ZERO,
+        }
+    }
+
+    pub(crate) fn follows_times(&self) -> bool {
+        self.takes_times && self.adopted.is_some()
+    }
+
+    /// `reported` is the shortest `suspend_after` that a seat has named in an acknowledgement.
+    pub(crate) fn adopted(&self, reported: Option<Duration>) -> Option<Adopted> {
+        let mut adopted = self.adopted?;
+        // That seat's grace is unknown, because it is not linked or runs 0.1.1. The times of `peers` leave the least
+        // notice among the presets: a third of `suspend_after`.
+        if let Some(time) = reported.filter(|time| *time < self.shortest) {
+            adopted.notice = adopted.notice.min(time / 3);
+        }
+        Some(adopted)
     }
 
     pub(crate) fn record(&mut self, link: LinkId, limits: &Limits) {
@@ -42,11 +68,8 @@ impl Adoption {
     /// Applies what all of these seats allow.
     pub(crate) fn review(&mut self, cx: &mut Context, seats: &[LinkId]) {
         let announced = || seats.iter().filter_map(|link| self.announced.get(link));
-        let Some(notice) =
-            announced().map(|seat| seat.session_grace.saturating_sub(seat.suspend_after)).min()
-        else {
-            return;
-        };
+        let Some(shortest) = announced().map(|seat| seat.suspend_after).min() else { return };
+        let grace = announced().map(|seat| seat.session_grace).min().unwrap_or_default();
         let (own, defaults) = (&self.own, Settings::default());
         let (mut max_key, mut max_value) = (MAX_KEY, MAX_VALUE.min(own.max_frame_value()));
         if own.max_frame == defaults.max_frame {
@@ -62,8 +85,11 @@ impl Adoption {
         let raised = |own: usize, default, theirs| if own == default { own.max(theirs) } else { own };
         cx.settings.max_key = raised(own.max_key, defaults.max_key, max_key);
         cx.settings.max_value = raised(own.max_value, defaults.max_value, max_value);
-        let is_longer = self.takes_times && announced().all(|seat| seat.suspend_after > own.suspend_after);
-        let notice = if is_longer { notice } else { own.overlap() };
+        let notice = match self.takes_times && shortest > own.suspend_after {
+            true => grace.saturating_sub(shortest),
+            false => grace.saturating_sub(shortest.min(own.suspend_after)).min(own.overlap()),
+        };
+        self.shortest = shortest;
         self.adopted =
             Some(Adopted { max_key: cx.settings.max_key, max_value: cx.settings.max_value, notice });
     }

@@ -83,11 +83,14 @@ impl QuotaHandler<'_> {
         }
     }
 
-    /// The longest session grace that a seat or a linked store has announced.
-    pub(crate) fn longest_grace(&self) -> Duration {
+    /// The longest session grace above this seat's that a seat or a linked store has announced. It includes the time
+    /// for which that store still acknowledges heartbeats of its last epoch.
+    pub(crate) fn longer_grace(&self) -> Option<Duration> {
         let announced =
             self.quotas.0.iter().filter_map(|known| settings::Announced::read(known.limits.as_ref()?));
-        announced.map(|store| store.session_grace).max().unwrap_or_default()
+        let longer = announced.filter(|store| store.session_grace > self.cx.settings.session_grace);
+        let overlap = |store: &settings::Announced| store.session_grace.saturating_sub(store.suspend_after);
+        longer.map(|store| store.session_grace.saturating_add(overlap(&store))).max()
     }
 
     /// Sends an observer the settings that it may adopt.

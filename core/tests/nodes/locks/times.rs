@@ -88,6 +88,44 @@ fn a_client_keeps_shorter_times_that_it_has_set() {
     assert!(!uses_long_times(&mut site, OBSERVER));
 }
 
+#[test]
+fn a_client_with_the_times_of_peers_follows_longer_ones() {
+    let longer = || timeouts(5_000, 30_000, 15_000);
+    let mut site = Site::with(|_| {}, |host| if host < OBSERVER { longer() } else { Settings::for_peers() });
+    assert!(time_to_loss(&mut site, OBSERVER) >= 10_000);
+}
+
+#[test]
+fn the_notice_ends_before_a_shorter_grace_of_the_seats() {
+    let shorter = || timeouts(2_000, 300, 150);
+    let site = Site::with(|_| {}, |host| if host < OBSERVER { shorter() } else { Settings::default() });
+    assert_eq!(site.at(OBSERVER).suspension_notice(), Duration::from_millis(150));
+}
+
+#[test]
+fn the_notice_allows_for_a_seat_that_is_no_longer_linked() {
+    let mut site = Site::new();
+    restart_with(&mut site, 1, timeouts(2_000, 60_000, 30_000));
+    let _held = site.run(site.at(OBSERVER).lock("lock")).unwrap();
+    site.stop(2, Stop::Kill);
+    site.stop(3, Stop::Kill);
+    site.pass(3_000);
+    assert!(site.at(OBSERVER).suspension_notice() <= Duration::from_millis(500));
+}
+
+#[test]
+fn a_holder_keeps_its_lock_while_the_times_are_lowered() {
+    for (seat, phase) in SEATS.into_iter().flat_map(|seat| phases().map(move |phase| (seat, phase))) {
+        let mut site = with_long_times();
+        let contest = site.contest("lock", OBSERVER, OTHER_OBSERVER);
+        site.stop(seat, Stop::Kill);
+        site.pass(4 * phase);
+        site.start(seat, Settings::default());
+        site.pass(10_000);
+        assert!(contest.is_unchanged(), "seat {seat}, phase {phase}");
+    }
+}
+
 /// Such seats announce nothing to observers, and do not remember their times when they restart.
 #[test]
 fn a_client_does_not_follow_seats_of_the_previous_release() {
@@ -187,7 +225,8 @@ fn new_seats_with_shorter_times_outwait_a_holder_that_is_cut_off() {
         if restarts {
             [2, 3].into_iter().for_each(|seat| restart_with(&mut site, seat, Settings::default()));
         }
-        assert!(site.failover(&contest) <= 9_000);
+        // The holder keeps its 2 s to stop.
+        assert!((9_500..=11_000).contains(&site.failover(&contest)));
     }
 }
 

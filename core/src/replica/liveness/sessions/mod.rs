@@ -145,6 +145,10 @@ impl Sessions {
         self.times.follows_seats = true;
     }
 
+    pub(crate) fn shortest_report(&self) -> Option<Duration> {
+        self.times.reported().min()
+    }
+
     /// The extension to ask for. Seats with longer times than the defaults grant none.
     fn wanted_level(&self, now: Duration) -> Level {
         if self.suspend_after > Level::NONE.timeout() { Level::NONE } else { self.demand.level(now) }
@@ -369,7 +373,7 @@ impl Sessions {
         let (level, time) = (Level::of_heartbeat(number), times::from_millis(suspend_after));
         let order = (epoch, extension::count_of(number, self.count));
         self.times.record(seat, level, Report { order, time });
-        self.apply_times(cx);
+        self.apply_times(cx, number, time);
         self.schedule.record_epoch(cx, epoch);
         self.demand.record_ack(cx.now, number, seat, quorum);
         let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else {
@@ -398,11 +402,16 @@ impl Sessions {
         self.schedule_suspension(&mut cx.timers);
     }
 
-    /// A shorter time applies at once, even to the heartbeat that is already acknowledged.
-    fn apply_times(&mut self, cx: &mut Context) {
+    /// A shorter time applies at once, even to the heartbeat that is already acknowledged. If it is the one just
+    /// `reported`, it counts from heartbeat `number`, because that seat suspects nothing earlier.
+    fn apply_times(&mut self, cx: &mut Context, number: u64, reported: Duration) {
         let time = self.times.suspend_after(cx.rules);
         if time < std::mem::replace(&mut self.suspend_after, time) {
-            self.acknowledged.iter_mut().for_each(|last| last.timeout = last.timeout.min(time));
+            let heard = self.heartbeats.iter().find(|(of, _)| *of == number && reported == time);
+            let sent = heard.map_or(Duration::ZERO, |(_, heartbeat)| heartbeat.sent.steady);
+            if let Some(last) = &mut self.acknowledged {
+                last.timeout = last.timeout.min(sent.saturating_sub(last.since.steady) + time);
+            }
             self.schedule_suspension(&mut cx.timers);
             // The next heartbeat was scheduled for the longer timeout.
             cx.timers.set(cx.now, Timer::Heartbeat);

@@ -56,9 +56,14 @@ impl Times {
         self.reports.insert(seat, Report { order, time });
     }
 
-    pub(super) fn suspend_after(&self, rules: Rules) -> Duration {
+    /// What the seats of the roster have last reported.
+    pub(super) fn reported(&self) -> impl Iterator<Item = Duration> {
         let in_roster = self.reports.iter().filter(|(seat, _)| usize::from(seat.get()) <= self.seats);
-        let times = in_roster.map(|(_, report)| report.time);
+        in_roster.map(|(_, report)| report.time)
+    }
+
+    pub(super) fn suspend_after(&self, rules: Rules) -> Duration {
+        let times = self.reported();
         match if rules.owners_use_shortest_time() { times.min() } else { times.max() } {
             Some(time) if self.follows_seats || time < self.own => time,
             _ => self.own,
