@@ -7,6 +7,7 @@ use futures::TryStreamExt;
 use super::within;
 use crate::api::call::Call;
 use crate::api::{Attached, Cluster};
+use crate::recipes::stealing::end_session;
 use crate::types::{CLAIMS, Error, SessionId};
 
 /// Ends a session without a TTL, like [`Cluster::end_session`]. Returns `false`, and does nothing, if it holds nothing.
@@ -18,7 +19,7 @@ use crate::types::{CLAIMS, Error, SessionId};
 /// The errors of [`Cluster::end_session`], or a timeout.
 pub async fn evict_session(cluster: &Cluster, session: SessionId, timeout: Duration) -> Result<bool, Error> {
     let (call, session) = (within(cluster, timeout), session.principal());
-    if !has_entry(&call, session).await? && !has_claim(&call, session).await? {
+    if !end_claims(&call, session).await? && !has_entry(&call, session).await? {
         return Ok(false);
     }
     call.end(session.lease()).await.map(|()| true)
@@ -34,15 +35,18 @@ async fn has_entry(call: &Call, session: SessionId) -> Result<bool, Error> {
     Ok(false)
 }
 
-/// After a suspension, a session's claims are attached to a stand-in, so a scan of the session misses them.
-async fn has_claim(call: &Call, session: SessionId) -> Result<bool, Error> {
+/// Returns whether the session had claims. After a suspension they are attached to a stand-in, which a scan of the
+/// session misses, and which a stuck owner would not end.
+async fn end_claims(call: &Call, session: SessionId) -> Result<bool, Error> {
+    let mut had_claims = false;
     for bucket in CLAIMS {
         let mut claims = call.cluster.keys("").library(bucket).consistent().due(call.due);
         while let Some(claim) = claims.try_next().await? {
             if claim.found.owner() == Some(session) {
-                return Ok(true);
+                had_claims = true;
+                end_session(call, &claim.found).await?;
             }
         }
     }
-    Ok(false)
+    Ok(had_claims)
 }

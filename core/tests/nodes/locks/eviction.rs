@@ -45,9 +45,10 @@ fn evicts_a_holder_whose_session_was_once_suspended() {
     site.lose(|_| false);
     site.until(|| !session.state().suspended);
     let held = site.run(site.at(OBSERVER).lock("job").bound_to(&session)).unwrap();
-    let next = site.begin(site.at(3).lock("job"));
+    site.isolate(OBSERVER);
     assert!(evict(&mut site, session.id()));
-    site.until(|| !held.is_held() && next.is_done());
+    assert!(site.run(site.at(3).lock("job").try_now()).unwrap().is_some());
+    site.until(|| !held.is_held());
 }
 
 #[test]
