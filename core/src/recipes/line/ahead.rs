@@ -155,8 +155,13 @@ impl Ahead {
     /// Watches enough rivals that `own` cannot have room before one of them changes. A rival with a TTL has
     /// `max_arrival` to publish its ticket.
     pub(super) fn watch(&mut self, own: Waiter, max_arrival: Option<Duration>) {
+        let window = self.window(own);
+        // Waiters that have given up leave watches behind, each of whose changes could cost a listing.
+        if window.is_some_and(|window| self.watched.len() > 2 * window + FEW_RIVALS) {
+            (self.watches, self.watched) = Default::default();
+        }
         let mut watched = std::mem::take(&mut self.watched);
-        for rival in self.nearest_first(own).take(self.window(own).unwrap_or(usize::MAX)) {
+        for rival in self.nearest_first(own).take(window.unwrap_or(usize::MAX)) {
             if watched.insert(rival.id()) {
                 self.watches.push(next_state(&self.call, rival.clone(), max_arrival));
             }

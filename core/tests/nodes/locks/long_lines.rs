@@ -241,3 +241,21 @@ fn a_waiter_outlasts_a_lack_of_room_for_watches() {
     site.until(|| waiter.is_done());
     assert!(waiter.take().is_ok());
 }
+
+#[test]
+fn waiters_that_give_up_leave_few_watches_behind() {
+    let mut site = Site::new();
+    let holder = site.run(site.at(1).lock("pool").shared()).unwrap();
+    for _ in 0..80 {
+        site.begin(site.at(2).lock("pool").into_future().map(drop));
+        site.pass(50);
+        site.begin(site.at(OBSERVER).lock("pool").timeout(Duration::from_secs(10)));
+        site.pass(50);
+    }
+    let last = site.begin(site.at(OBSERVER).lock("pool"));
+    site.pass(11_000);
+    let listings = count_listings_by_observer(&site);
+    drop(holder);
+    site.until(|| last.is_done());
+    assert!(listings.load(Relaxed) <= 30, "{listings:?}");
+}
