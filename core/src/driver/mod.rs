@@ -87,25 +87,12 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
     }
 
     async fn serve(mut self, _closes: CloseOnDrop) -> Result<(), Error> {
-        let loaded = match self.setup.seat {
-            Some(_) => self.storage.open().await.map_err(|e| Error::Storage { why: e.to_string() })?,
-            None => Default::default(),
-        };
         let only_joins = self.setup.seat.is_some() && self.setup.cluster_size.is_none();
         // Tokio runs a woken driver before the other callers, each of which would then get a frame of its own.
         let gathers_calls = self.setup.seat.is_none();
-        let has_records = !loaded.records.is_empty();
-        // Boxed, because this future is copied several times on its way to an executor, whose stack may be small.
-        let mut replica = Box::new(Replica::new(self.setup, loaded)?);
-        if self.storage.is_exclusive() {
-            replica.mark_exclusive();
-        }
+        let mut replica = load(self.setup, &mut self.storage).await?;
         if self.keeps_session_times {
             replica.keep_session_times();
-        }
-        if has_records {
-            // A poll that loads records uses no other port, so a native node can make it on a blocking thread.
-            yield_now().await;
         }
         if only_joins {
             log_role(self.is_spare, &replica);
@@ -168,6 +155,25 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
             }
         }
     }
+}
+
+/// Boxes the replica, because the driver's future is copied several times on its way to an executor, whose stack may be
+/// small.
+async fn load(setup: Setup, storage: &mut impl Storage) -> Result<Box<Replica>, Error> {
+    let loaded = match setup.seat {
+        Some(_) => storage.open().await.map_err(|e| Error::Storage { why: e.to_string() })?,
+        None => Default::default(),
+    };
+    let has_records = !loaded.records.is_empty();
+    let mut replica = Box::new(Replica::new(setup, loaded)?);
+    if storage.is_exclusive() {
+        replica.mark_exclusive();
+    }
+    if has_records {
+        // A poll that loads records uses no other port, so a native node can make it on a blocking thread.
+        yield_now().await;
+    }
+    Ok(replica)
 }
 
 /// Logs what an operator may not expect of a node that cannot bootstrap.
