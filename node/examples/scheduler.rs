@@ -152,10 +152,21 @@ async fn main() -> Fallible<()> {
         result = working => result?,
         Err(error) = submitting => Err(error),
         result = node.stopped() => result,
-        result = tokio::signal::ctrl_c() => Ok(result?),
+        result = terminated() => Ok(result?),
     };
     node.drain(Duration::from_secs(10)).await;
     result?;
     // Returning would wait for the next line of input.
     std::process::exit(0)
+}
+
+async fn terminated() -> std::io::Result<()> {
+    #[cfg(unix)]
+    let mut signal = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
+    #[cfg(windows)]
+    let mut signal = tokio::signal::windows::ctrl_close()?;
+    tokio::select! {
+        _ = signal.recv() => Ok(()),
+        result = tokio::signal::ctrl_c() => result,
+    }
 }

@@ -14,7 +14,8 @@ export function useCluster(
 export function useCluster(
   join: (name: string, options?: JoinOptions) => Promise<Cluster>,
   name: "",
-  options: { ticket: `pass1.${string}`; http?: string; strict?: boolean } & Pick<JoinOptions, "throwOnLeave">,
+  options: { ticket: `pass1.${string}`; http?: string; strict?: boolean } &
+    Pick<JoinOptions, "throwOnLeave" | "defaultTimeout">,
 ): Client | undefined;
 /**
  * This tab's membership of the cluster of that name; `undefined` until it has joined. `join` is that of the build that the page

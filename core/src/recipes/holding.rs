@@ -1,6 +1,7 @@
 //! The common part of locks, leaderships and names: each is held through a session.
 
 use std::future::IntoFuture;
+use std::pin::pin;
 use std::sync::{Mutex, PoisonError};
 
 use futures::future::{Either, select};
@@ -122,7 +123,16 @@ impl Holding {
     /// [`Error::Closed`] if the node has left.
     pub async fn release(self) -> Result<(), Error> {
         self.claim.iter().for_each(Claim::end_use);
-        self.session.close().await
+        let (lost, claim) = (self.lost(), self.claim);
+        match select(pin!(self.session.close()), lost).await {
+            Either::Left((result, _)) => result,
+            Either::Right((Loss::Ended, closing)) => closing.await,
+            Either::Right((Loss::Suspended, closing)) => {
+                // There may be no quorum, and a drain has nothing left to wait for.
+                drop(claim);
+                closing.await
+            }
+        }
     }
 
     /// Drops this value without releasing the claim. See [`Session::detach`].
@@ -294,7 +304,7 @@ pub(super) async fn put_unless_lost(
     grant: Grant,
     put: Put,
 ) -> Result<Option<Chosen>, Error> {
-    let lost = std::pin::pin!(session.until(move |state| grant.loss(state)));
+    let lost = pin!(session.until(move |state| grant.loss(state)));
     match select(put.into_future(), lost).await {
         // Another attempt would use the same session.
         Either::Left((Err(Error::LeaseEnded), _)) if session.serves_all_attempts() => Err(Error::LeaseEnded),

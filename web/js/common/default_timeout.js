@@ -21,7 +21,7 @@ const PRESENCE = ["list", "set"];
  * @type {(name: string, options: any, timeout: number) => unknown}
  */
 function withTimeout(name, options, timeout) {
-  const waits = name === "lock" ? !options?.ifAvailable : name === "get" && options?.wait;
+  const waits = name === "lock" ? !options?.ifAvailable && !options?.steal : name === "get" && options?.wait;
   if (waits || (options?.timeout ?? null) !== null || tagOf(options ?? {}) !== "Object") return options;
   return { __proto__: options ?? {}, ...options, timeout };
 }

@@ -13,6 +13,7 @@ import { warn } from "./warn.js";
  * @property {{ signal: AbortSignal }} held What the application gets.
  * @property {AbortSignal} ended Aborted once it is lost or detached, or its release has begun.
  * @property {() => unknown} release After `ended`, it only waits for a release that is under way.
+ * @property {() => unknown} [dispose] Like `release`, but stops waiting if there is no quorum.
  * @property {AbortSignal} [lost] Fires in place of `held.signal`, if many holders share that.
  */
 
@@ -22,6 +23,7 @@ import { warn } from "./warn.js";
  * @property {AbortController} stop Cancels the wait, and after the grant tells the holder to stop.
  * @property {number} callbacks How many of the application's functions are running under it.
  * @property {AbortSignal} [ended] Set once it is granted.
+ * @property {() => void} [hurry] Makes it end even if its release finds no quorum.
  */
 
 /** @type {MakeError} */
@@ -94,9 +96,11 @@ export class Drain {
     const relay = () => source.aborted && stop.abort(source.reason);
     const unlisten = onAbort([lost], relay);
     held.signal = checkOnRead(stop.signal, relay);
-    this.#granted.set(held, Object.assign(claim, { stop, ended }));
     const finish = () => (unlisten(), this.#remove(claim));
-    firstAborted(ended).then(() => grant.release()).then(finish, finish);
+    const finishAfter = (/** @type {() => unknown} */ wait) => void firstAborted(ended).then(wait).then(finish, finish);
+    const hurry = () => grant.dispose && finishAfter(() => grant.dispose?.());
+    this.#granted.set(held, Object.assign(claim, { stop, ended, hurry }));
+    finishAfter(() => grant.release());
   }
 
   /** @param {Claim} claim */
@@ -146,7 +150,8 @@ export class Drain {
   async #run(time) {
     this.#started.abort(this.#makeError("Closed", "this member is leaving, and takes no more locks or leaderships"));
     const reason = this.#makeError("Closed", "this member is leaving: finish the work, so that another can take over");
-    for (const { stop, ended } of [...this.#claims]) {
+    for (const { stop, ended, hurry } of [...this.#claims]) {
+      hurry?.();
       if (!ended?.aborted) stop.abort(ended ? reason : this.signal.reason);
     }
     const over = new AbortController();

@@ -89,8 +89,8 @@ export class Server {
         if (!given && PERMANENT.includes(Object(error).code)) throw error;
         if (!given && !signal.aborted && !held?.signal.aborted) warn(`serve campaigns again: ${messageOf(error)}`);
       } finally {
-        // The application keeps its own leadership when it stops the serving, but not when that has failed.
-        const resigns = !given || !signal.aborted;
+        // The application keeps its own leadership when it stops the serving, but not after a failure or in a drain.
+        const resigns = !given || !signal.aborted || this.#host.drain.signal.aborted;
         turn.abort();
         if (resigns) held?.release().catch(ignore);
       }
@@ -110,9 +110,10 @@ export class Server {
     const slow = after(SLOW_START, () =>
       warn(`calls to the leader of "${name}" wait until onLead has finished: pass long work as the option work`),
     );
+    let working;
     try {
       await unlessAborted(run(onLead), signal).finally(() => clearTimeout(slow));
-      if (work && !signal.aborted) run(work);
+      if (work && !signal.aborted) working = run(work);
       for await (const request of this.#host.requests(held, signal)) {
         if (signal.aborted) return void request.answer({ [LOST]: true }).catch(ignore);
         const handle = () => handler(request.data, leadership);
@@ -122,6 +123,10 @@ export class Server {
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
+      if (working) {
+        over.abort();
+        await Promise.race([working, drain.idle(held)]);
+      }
       if (drain.signal.aborted) await drain.idle(held);
       // A member that leaves needs no timer: its callers notice that by themselves.
       sleep(GRACE, this.#host.leaving).then(() => abandoned.abort(), ignore);

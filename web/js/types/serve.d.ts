@@ -1,6 +1,6 @@
 import type { CallOptions, Held, Milliseconds, TimedOptions } from "./cluster.js";
 
-/** The leadership under which `serve` runs. Its `signal` is aborted whenever that ends, also by `release`. */
+/** The leadership under which `serve` runs. Its `signal` is aborted when that ends, also by `release`, or is to end. */
 export type Leading = Pick<Held, "fencingToken" | "signal" | "release">;
 
 /** Its result, or its error, is the answer to `election.call`. */
@@ -10,7 +10,7 @@ export type Handler<R = any> = (request: R, leading: Leading) => unknown;
 export interface ServeOptions<T = unknown> extends CallOptions {
   /** The leader's value, as in `campaign`. `null` unless set. */
   value?: T | undefined;
-  /** As in `campaign`. Only JavaScript members can call such a leader. */
+  /** As in `campaign`. */
   ttl?: Milliseconds | undefined;
   /** Handles requests at the same time. Otherwise each waits until the one before is answered. */
   concurrent?: boolean | undefined;
@@ -21,7 +21,8 @@ export interface ServeOptions<T = unknown> extends CallOptions {
   onLead?: ((leading: Leading) => unknown) | undefined;
   /**
    * The leader's long work. It starts after `onLead`, runs while requests are answered, and should stop once `signal`
-   * is aborted. `leave({ drain })` waits for it. Finishing does not end the leadership. Errors are as in `onLead`.
+   * is aborted. A drain, or stopping `serve`, passes the leadership on only after that. Finishing does not end the
+   * leadership. Errors are as in `onLead`.
    */
   work?: ((leading: Leading) => unknown) | undefined;
 }

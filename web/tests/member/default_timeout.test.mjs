@@ -64,6 +64,7 @@ const CALLS = [
 const MEMBER_CALLS = [
   (cluster) => cluster.session,
   (cluster) => cluster.owner("k"),
+  (cluster) => cluster.lock("l", { steal: true }, assert.fail),
   (cluster) => cluster.createBucket("b"),
   (cluster) => cluster.dropBucket("b"),
   (cluster) => cluster.locks({ consistent: true }).next(),

@@ -148,6 +148,16 @@ test("a lock that is lost during a drain rejects, and no longer delays it", LIMI
   await assert.rejects(result, { code: "LeaseEnded" });
 });
 
+test("a drain does not wait for a release that has no quorum", LIMIT, async (t) => {
+  warningsOf(t);
+  const [cluster, seat] = await members(t);
+  const { finish } = await start(cluster, "job");
+  await seat.leave();
+  const left = cluster.leave(DRAIN);
+  finish();
+  await left;
+});
+
 test("a loop that retries at once does not starve a drain", LIMIT, async (t) => {
   const [cluster] = await members(t);
   const { finish } = await start(cluster, "job");

@@ -46,6 +46,29 @@ for (const option of ["onLead", "work"]) {
   });
 }
 
+test("a serve that is stopped leads until its work has finished", LIMIT, async (t) => {
+  const election = (await open(t)).election("e");
+  let stop;
+  const { leading, finish } = await new Promise((started) => {
+    stop = election.serve(Boolean, { work: (leading) => new Promise((finish) => started({ leading, finish })) });
+  });
+  stop();
+  await sleep(50);
+  assert.deepEqual([leading.signal.aborted, (await election.leader())?.generation], [true, leading.fencingToken]);
+  finish();
+  await election.campaign("next");
+});
+
+test("a drain releases the application's own leadership that is being served", LIMIT, async (t) => {
+  const cluster = await open(t);
+  const election = cluster.election("e");
+  await election.campaign("own");
+  const { finish } = await serveWith(election, "work");
+  const left = cluster.leave({ drain: Infinity });
+  finish();
+  await left;
+});
+
 test("an error of work is uncaught, and ends the leadership", LIMIT, async (t) => {
   const election = (await open(t)).election("e");
   assert.throws(() => election.serve(Boolean, { work: 1 }), { message: "options.work: expected a function" });

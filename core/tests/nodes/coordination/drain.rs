@@ -194,3 +194,14 @@ fn lost_guard_should_stop() {
         guard.should_stop()
     }));
 }
+
+#[test]
+fn does_not_wait_for_a_release_that_has_no_quorum() {
+    let (mut world, seats, app) = world();
+    let guard = world.run(app.lock("job")).unwrap();
+    let drained = drain(&mut world, &app, Duration::MAX);
+    drop(seats);
+    world.begin(guard.release());
+    world.pass(LIMIT);
+    assert!(drained.is_done());
+}
