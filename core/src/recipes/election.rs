@@ -4,7 +4,7 @@ use std::future::{IntoFuture, ready};
 
 use super::draining::unless_draining;
 use super::holding::{Holding, holding};
-use super::mailbox::{self, Mailbox};
+use super::mailbox;
 use super::release::release;
 use super::taking::{Otherwise, request_key};
 use super::tenure::{Tenure, tenure_methods};
@@ -230,8 +230,8 @@ impl Campaign {
             let (call, name) = (self.caller.clone().begin(), self.name.clone());
             mailbox::mark_served(&call, &name).await?;
             let Some(leadership) = self.due(call.due).run(otherwise).await? else { return Ok(None) };
-            let mailbox = Mailbox::open(&name, &leadership)?;
-            Ok(Some(leadership.with_mailbox(mailbox)))
+            let inbox = mailbox::open(&name, &leadership)?;
+            Ok(Some(leadership.with_inbox(inbox)))
         })
     }
 }

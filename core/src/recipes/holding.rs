@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use futures::future::{Either, select};
 use futures::{FutureExt, StreamExt, stream};
 
-use super::mailbox::Mailbox;
+use super::inbox::Inbox;
 use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Chosen, Claim, Found, Messages, Put, Session};
@@ -25,14 +25,14 @@ pub struct Holding {
     grant: Grant,
     token: Generation,
     /// Receives messages in place of a TTL session.
-    mailbox: Option<Mailbox>,
+    inbox: Option<Inbox>,
     /// Set once the application has this. It is dropped last, so that a drain ends only after the release has started.
     claim: Option<Claim>,
 }
 
 impl Holding {
     pub(super) fn new(session: Session, grant: Grant, token: Generation) -> Self {
-        Self { session, grant, token, mailbox: None, claim: None }
+        Self { session, grant, token, inbox: None, claim: None }
     }
 
     /// Wraps a session for use in a custom recipe. The holding is lost as soon as the session is suspended or ends.
@@ -57,8 +57,8 @@ impl Holding {
         self
     }
 
-    pub(super) fn with_mailbox(self, mailbox: Mailbox) -> Self {
-        Self { mailbox: Some(mailbox), ..self }
+    pub(super) fn with_inbox(self, inbox: Inbox) -> Self {
+        Self { inbox: Some(inbox), ..self }
     }
 
     pub(super) fn with_token(self, token: Generation) -> Self {
@@ -105,7 +105,7 @@ impl Holding {
 
     /// Streams the messages sent to the session, until this is released or [should stop](Self::should_stop).
     pub fn messages(&self) -> Messages {
-        let messages = self.mailbox.as_ref().map_or_else(|| self.session.messages(), Mailbox::messages);
+        let messages = self.inbox.as_ref().map_or_else(|| self.session.messages(), Inbox::messages);
         // Unlike `take_until`, this drops the inner stream at the end, which leaves later requests to the next holder.
         let until_stop =
             stream::unfold((self.stopping(), messages), |(mut stopping, mut messages)| async move {

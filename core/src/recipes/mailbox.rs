@@ -6,21 +6,19 @@
 
 use std::pin::pin;
 
-use futures::channel::{mpsc, oneshot};
+use futures::channel::mpsc;
 use futures::future::{Either, select};
-use futures::{FutureExt, StreamExt, stream};
+use futures::{FutureExt, StreamExt};
 
 use super::holding::Holding;
+use super::inbox::{Inbox, Reader};
 use super::taking::Otherwise;
 use crate::api::call::{BoxFuture, Call};
-use crate::api::{Background, Cluster, Found, Messages, Received};
+use crate::api::{Background, Cluster, Found, Session};
 use crate::types::{Bucket, ELECTIONS, Effect, Error, Generation, Key, KeyId, SessionId};
 
 /// The bucket of the marks, and the start of the mailboxes' names.
 const SERVED: &str = "paxoskv.serve";
-
-/// A stream that waits for its next message.
-type Reader = oneshot::Sender<Received>;
 
 fn name_of(election: &str, token: Generation) -> String {
     format!("{SERVED}/{}/{election}", token.0)
@@ -54,38 +52,12 @@ pub(super) fn find(call: Call, election: String, leader: Found) -> BoxFuture<Opt
     })
 }
 
-/// A leadership's mailbox. It outlasts the streams that read it, so that their requests can still be answered.
-pub(super) struct Mailbox {
-    _task: Background,
-    readers: mpsc::UnboundedSender<Reader>,
-}
-
-impl std::fmt::Debug for Mailbox {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Mailbox").finish_non_exhaustive()
-    }
-}
-
-impl Mailbox {
-    /// Keeps a mailbox open until the leadership is lost, or the result is dropped.
-    pub(super) fn open(election: &str, leadership: &Holding) -> Result<Self, Error> {
-        let (cluster, (readers, waiting)) = (leadership.session().cluster(), mpsc::unbounded());
-        let task = Box::pin(keep_open(cluster.clone(), name_of(election, leadership.token()), waiting));
-        let task = Box::pin(select(leadership.lost(), task).map(drop));
-        Ok(Self { _task: Background::spawn(cluster, task)?, readers })
-    }
-
-    pub(super) fn messages(&self) -> Messages {
-        Box::pin(stream::unfold(self.readers.clone(), |readers| async move {
-            loop {
-                let (reader, message) = oneshot::channel();
-                readers.unbounded_send(reader).ok()?;
-                if let Ok(message) = message.await {
-                    return Some((message, readers));
-                }
-            }
-        }))
-    }
+/// Keeps a mailbox open until the leadership is lost, or the result is dropped.
+pub(super) fn open(election: &str, leadership: &Holding) -> Result<Inbox, Error> {
+    let (cluster, (readers, waiting)) = (leadership.session().cluster(), mpsc::unbounded());
+    let task = Box::pin(keep_open(cluster.clone(), name_of(election, leadership.token()), waiting));
+    let task = Box::pin(select(leadership.lost(), task).map(drop));
+    Ok(Inbox::new(Background::spawn(cluster, task)?, readers))
 }
 
 /// The leadership can outlast the mailbox's session, so this wins the mailbox again whenever it is lost.
@@ -93,7 +65,9 @@ async fn keep_open(cluster: Cluster, name: String, mut readers: mpsc::UnboundedR
     let mut has_warned = false;
     loop {
         match cluster.election(&name).campaign(&()).run(Otherwise::Wait).await {
-            Ok(Some(mailbox)) => drop(select(mailbox.lost(), pin!(deliver(&mailbox, &mut readers))).await),
+            Ok(Some(mailbox)) => {
+                drop(select(mailbox.lost(), pin!(deliver(mailbox.session(), &mut readers))).await)
+            }
             Ok(None) | Err(Error::Closed) => return,
             Err(error) if !std::mem::replace(&mut has_warned, true) => {
                 tracing::warn!("a leader with a TTL cannot receive calls yet: {error}");
@@ -107,9 +81,9 @@ async fn keep_open(cluster: Cluster, name: String, mut readers: mpsc::UnboundedR
 }
 
 /// Receives a message only while a reader waits for one, so that the others can go to the next leader.
-async fn deliver(mailbox: &Holding, readers: &mut mpsc::UnboundedReceiver<Reader>) {
+async fn deliver(mailbox: &Session, readers: &mut mpsc::UnboundedReceiver<Reader>) {
     while let Some(mut reader) = readers.next().await {
-        let mut messages = mailbox.session().messages();
+        let mut messages = mailbox.messages();
         let message = match select(reader.cancellation(), messages.next()).await {
             Either::Left(_) => continue,
             Either::Right((message, _)) => message,

@@ -37,6 +37,7 @@ mod election;
 mod gate;
 mod holders;
 mod holding;
+mod inbox;
 mod intent;
 mod line;
 mod lock;
