@@ -319,7 +319,8 @@ impl Sessions {
                 _ => cx.emit(Event::ToSelf(Message::Heartbeat { number, relay: Vec::new() })),
             }
         }
-        let timeout = self.acknowledged.map_or(self.suspend_after, |last| last.timeout);
+        let timeout =
+            self.acknowledged.map_or(self.suspend_after, |last| last.timeout.min(self.suspend_after));
         let interval = self.schedule.interval(cx.now, timeout);
         // Retry sooner while suspended, because there may have been no seat that could reply.
         let interval = if self.suspended { interval.min(cx.settings.heartbeat) } else { interval };
