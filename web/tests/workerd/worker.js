@@ -143,7 +143,8 @@ const ACTIONS = {
   stackUsed,
   stubs: () => stubs.splice(0),
   fault: (_, name, error) => void faults.set(name, error),
-  collect: () => (gc(), memorySizes()),
+  // A synchronous collection keeps whatever stale pointers on the native stack lead to.
+  collect: () => (gc(), gc({ type: "major", execution: "async" }), sleep(50).then(memorySizes)),
 
   async joinMany(_, count, leaves) {
     for (let done = 0; done < count; done++) {

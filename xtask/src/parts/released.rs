@@ -1,7 +1,7 @@
 //! Runs a release's own JavaScript tests, type tests and conformance suite against today's build.
 //!
-//! They come unedited from the project's history. Today's Rust tests start the nodes and browsers that they need. A
-//! test that equals today's is skipped, until today's copy or one of its imports is edited.
+//! They come from the project's history, unedited except for [`COLLECT`]. Today's Rust tests start the nodes and
+//! browsers that they need. A test that equals today's is skipped, until today's copy or one of its imports is edited.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use super::known_failures::{self, in_libtest, in_tap};
 use super::nextest::{self, Tier};
 use super::{node, repeats, wasm};
-use crate::files::{empty_directory, failed, read};
+use crate::files::{empty_directory, failed, read, write};
 use crate::history::{self, SCRIPTS_VARIABLE};
 use crate::package;
 use crate::run::{all_errors, command, root, run, run_tests, target};
@@ -30,6 +30,13 @@ const LINKED: &[&str] = &[
 
 /// Directories as earlier releases name them, and as they are named today.
 const MOVED: [(&str, &str); 2] = [("tests/tests", "tests/e2e"), ("tests/e2e/browser", "tests/e2e/npm")];
+
+/// How the released Worker of the tests collects garbage, and today's way. The former keeps instances that stale
+/// pointers on the native stack lead to, which fails the test for leaks at random.
+const COLLECT: (&str, &str) = (
+    "(gc(), memorySizes())",
+    r#"(gc(), gc({ type: "major", execution: "async" }), sleep(50).then(memorySizes))"#,
+);
 
 /// A release's files, with links to today's product.
 pub(super) struct Suite {
@@ -102,6 +109,8 @@ impl Suite {
             None | Some("tutorial") => false,
             Some(name) => self.differs(format!("web/tests/workerd/{name}.test.mjs")),
         });
+        let worker = self.tree.join("web/tests/workerd/worker.js");
+        write(&worker, read(&worker)?.replace(COLLECT.0, COLLECT.1))?;
         if tests.is_empty() { Ok(()) } else { run_tests(&mut self.command(&tests)?) }
     }
 
