@@ -289,19 +289,19 @@ export async function drainLetsHoldersFinish(join) {
 }
 
 export async function longWorkBelongsBesideTheCalls(join) {
-  const [cluster, other, { warn }] = [await join(), await join(), console];
+  const [cluster, other, name, { warn }] = [await join(), await join(), crypto.randomUUID(), console];
   let prepared, finish;
   const warned = new Promise((done) => (console.warn = (text) => text.includes("onLead") && done(text)));
-  cluster.election("slow").serve(() => "pong", {
+  cluster.election(name).serve(() => "pong", {
     onLead: () => new Promise((done) => (prepared = done)),
     work: () => new Promise((done) => (finish = done)),
   });
-  same([(await warned).includes('"slow"'), finish], [true, undefined]);
+  same([(await warned).includes(name), finish], [true, undefined]);
   console.warn = warn;
   prepared();
-  same((await other.election("slow").call("ping")).value, "pong");
+  same((await other.election(name).call("ping")).value, "pong");
   const left = cluster.leave({ drain: Infinity }).then(() => "left");
-  same(await Promise.race([left, pause().then(() => other.election("slow").leader()).then(Boolean)]), true);
+  same(await Promise.race([left, pause().then(() => other.election(name).leader()).then(Boolean)]), true);
   finish();
   await left;
 }
@@ -309,8 +309,9 @@ export async function longWorkBelongsBesideTheCalls(join) {
 export async function leavingNamesTheLocksThatItTakes(join) {
   const [warnings, { warn }] = [[], console];
   console.warn = (text) => warnings.push(text);
-  for (const [name, options] of [["plain"], ["late", { drain: 20 }]]) {
-    const cluster = await join();
+  for (const options of [undefined, { drain: 20 }]) {
+    // The entries share the record of what they have warned about.
+    const [cluster, name] = [await join(), crypto.randomUUID()];
     await new Promise((taken) => cluster.lock(name, () => new Promise(taken)));
     await cluster.leave(options);
     same(warnings.splice(0).filter((text) => text.includes(`"${name}"`) && text.includes("drain")).length, 1);
