@@ -71,15 +71,28 @@ export async function withStore(name, signal, work, onTaken) {
     else if (lock) channel.post("pong");
     if (message === "pong" && !lock) onTaken?.();
   });
-  const wait = (/** @type {AbortSignal} */ late) =>
-    waitForAny(name, [SLOT], anySignal(signal, late)).catch((error) => {
-      if (!late.aborted) throw error;
-    });
+  // One request stays pending through all pings, or `isStoreAwaited` could look in a gap.
+  const wait = async () => {
+    const silent = new AbortController();
+    const ping = () => {
+      channel.post("ping");
+      if (missed++ < PINGS) clock.set(ping, performance.now() + PING_INTERVAL);
+      else silent.abort();
+    };
+    try {
+      ping();
+      return await waitForAny(name, [SLOT], anySignal(signal, silent.signal));
+    } catch (error) {
+      if (signal.aborted || !silent.signal.aborted) throw error;
+      return await takeByForce(name, SLOT);
+    } finally {
+      clock.clear(ping);
+    }
+  };
   try {
     while (!lock) {
       signal.throwIfAborted();
-      channel.post("ping");
-      lock = await (missed++ < PINGS ? clock.within(PING_INTERVAL, ignore, wait) : takeByForce(name, SLOT));
+      lock = await wait();
     }
     signal.throwIfAborted();
     channel.post("pong");
