@@ -316,7 +316,8 @@ fn a_lock_without_times_of_its_own_outlasts_a_pause_of_the_seats() {
     follower.seats(false, 1);
     (1..=2).for_each(|seat| cluster.node(seat).signal(Signal::SIGCONT));
     assert_eq!(follower.ask("still here"), "still here");
-    follower.close().done();
+    let ended = follower.close();
+    assert_eq!(ended.status, Some(0), "{ended:?}");
 }
 
 #[test]
