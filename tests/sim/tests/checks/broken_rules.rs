@@ -60,6 +60,7 @@ const BY_STEPS: &[&str] = &[
     "near_seats_compact",
     "upgrades_are_final",
     "tickets_follow_entries",
+    "listings_follow_tickets",
     "unknown_tickets_are_ahead",
     "lines_need_a_quorum",
     "lowest_limit_applies",
