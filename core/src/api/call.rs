@@ -50,7 +50,7 @@ pub(crate) enum Limit {
     Until(Deadline),
 }
 
-/// Who makes calls through a handle.
+/// The origin of the calls that go through a handle.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum User {
     Application,
