@@ -9,7 +9,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::outstanding::{Outstanding, Unsent};
 use crate::runtime::{Instant, sleep_until};
-use crate::settings::LinkSettings;
+use crate::settings::{LinkSettings, PART};
 
 /// Queue limits.
 #[derive(Clone, Copy, Debug)]
@@ -23,13 +23,25 @@ struct Limits {
     all_bytes: usize,
 }
 
+impl Limits {
+    /// The configured limits, raised so that a link holds two messages of `longest` bytes, and seven links one each.
+    fn new(settings: &LinkSettings, longest: usize) -> Self {
+        let two = longest.saturating_mul(2);
+        Self {
+            bytes: settings.queue_bytes.max(two),
+            frames: settings.queue_frames.max(two / PART),
+            all_bytes: settings.total_queue_bytes.max(longest.saturating_mul(8)),
+        }
+    }
+}
+
 /// A link's send queue, with a single consumer.
 ///
 /// Links share the total byte budget as described by Choudhury and Hahne in "Dynamic Queue Length Thresholds for
 /// Shared-Memory Packet Switches" (1998), section II.
 #[derive(Debug)]
 pub struct Outbox {
-    limits: Limits,
+    settings: LinkSettings,
     outstanding: Arc<Outstanding>,
     queue: Mutex<Queue>,
     filled: Notify,
@@ -50,10 +62,8 @@ impl Outbox {
     /// Creates an empty queue whose frames count towards `outstanding` until they are sent.
     #[must_use]
     pub fn new(settings: &LinkSettings, outstanding: &Arc<Outstanding>) -> Self {
-        let LinkSettings { queue_bytes: bytes, queue_frames: frames, total_queue_bytes: all_bytes, .. } =
-            *settings;
         Self {
-            limits: Limits { bytes, frames, all_bytes },
+            settings: settings.clone(),
             outstanding: Arc::clone(outstanding),
             queue: Mutex::default(),
             filled: Notify::new(),
@@ -65,22 +75,35 @@ impl Outbox {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn limits(&self) -> Limits {
+        Limits::new(&self.settings, self.outstanding.longest())
+    }
+
+    fn has_capacity(&self, queue: &Queue, length: usize) -> bool {
+        let Limits { bytes, frames, all_bytes } = self.limits();
+        let waiting = self.outstanding.bytes();
+        let may_have = bytes.min(all_bytes.saturating_sub(waiting));
+        let full = queue.frames.len() >= frames || queue.bytes + length > may_have;
+        !full || (queue.frames.is_empty() && waiting < all_bytes.saturating_mul(2))
+    }
+
     /// Queues a frame, or drops it and returns `false` if the queue is full.
     ///
     /// An empty queue accepts a frame of any size, unless all links together hold twice the total limit. A closed queue
-    /// discards the frame and returns `true`.
+    /// discards the frame and returns `true`. The limits grow if a message above `max_frame` does not fit.
     pub fn push(&self, frame: Vec<u8>) -> bool {
         let mut queue = self.queue();
         if queue.closing.is_some() {
             return true; // Dropping frames on a closed link is expected, and is not an overflow.
         }
-        let Limits { bytes, frames, all_bytes } = self.limits;
-        let waiting = self.outstanding.bytes();
-        let may_have = bytes.min(all_bytes.saturating_sub(waiting));
-        let full = queue.frames.len() >= frames || queue.bytes + frame.len() > may_have;
-        if full && !(queue.frames.is_empty() && waiting < 2 * all_bytes) {
-            return false;
+        if !self.has_capacity(&queue, frame.len()) {
+            let Some(length) = self.settings.oversized_message(&frame) else { return false };
+            self.outstanding.grow_for(length);
+            if !self.has_capacity(&queue, frame.len()) {
+                return false;
+            }
         }
+        let Limits { bytes, frames, .. } = self.limits();
         let unsent = self.outstanding.add(frame.len());
         queue.bytes += frame.len();
         queue.frames.push_back((frame, unsent));
@@ -164,6 +187,8 @@ impl Outbox {
 
 #[cfg(test)]
 mod tests {
+    use paxoskv_core::wire::{Message, write_frame};
+
     use super::*;
 
     const ALL_BYTES: usize = 200;
@@ -195,6 +220,33 @@ mod tests {
         for link in &links {
             assert!((0..(20 << 20) / 4096).all(|_| link.push(vec![0; 4096])));
         }
+    }
+
+    /// How many messages of `length` bytes fit whole in the queues of two links, with settings for 4 KB.
+    fn whole_messages(length: u64) -> [usize; 2] {
+        let settings = LinkSettings {
+            max_frame: 4_000,
+            queue_bytes: 9_000,
+            queue_frames: 2,
+            total_queue_bytes: 36_000,
+            ..LinkSettings::default()
+        };
+        let outstanding = Arc::default();
+        let links = [(); 2].map(|()| Outbox::new(&settings, &outstanding));
+        let part = |at| write_frame(&[Message::Part { of: 1, length, at, bytes: vec![0; 4_000].into() }]);
+        let push_message = |link: &Outbox| (0..length).step_by(4_000).all(|at| link.push(part(at)));
+        links.each_ref().map(|link| (0..100).take_while(|_| push_message(link)).count())
+    }
+
+    #[test]
+    fn queues_grow_only_for_a_message_above_the_frame_limit_and_stay_bounded() {
+        assert_eq!(whole_messages(4_000), [2, 2]);
+        assert_eq!(whole_messages(100_000), [1, 1]);
+    }
+
+    #[test]
+    fn a_small_frame_limit_admits_the_filled_frames_of_peers() {
+        assert_eq!(LinkSettings::default().with_max_frame(8 << 10).max_frame, 16 << 10);
     }
 
     #[test]

@@ -16,6 +16,8 @@ pub struct Outstanding {
     count: AtomicUsize,
     bytes: AtomicUsize,
     dropped: AtomicU64,
+    /// The length, in bytes, of the longest message for which the queues have grown, or 0.
+    longest: AtomicUsize,
     waker: AtomicWaker,
 }
 
@@ -38,6 +40,15 @@ impl Outstanding {
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.bytes.load(Ordering::Acquire)
+    }
+
+    /// Makes all queues large enough for messages of `length` bytes.
+    pub(crate) fn grow_for(&self, length: usize) {
+        self.longest.fetch_max(length, Ordering::Relaxed);
+    }
+
+    pub(crate) fn longest(&self) -> usize {
+        self.longest.load(Ordering::Relaxed)
     }
 
     /// Counts a dropped frame and returns the new total.

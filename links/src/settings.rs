@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use paxoskv_core::wire::{Message, read_frame};
+
 use crate::dialing::backoff;
 
 /// Limits and timeouts for a transport's links. The defaults suit most deployments.
@@ -62,24 +64,41 @@ impl Default for LinkSettings {
 }
 
 /// A lower bound on the size, in bytes, of the frames that a large message is split into.
-const PART: usize = 4_000;
+pub(crate) const PART: usize = 4_000;
+
+/// The size, in bytes, up to which a peer fills its frames, whatever the receiver's limit is.
+const FILLED_FRAME: usize = 16 << 10;
 
 impl LinkSettings {
     /// Returns these settings adjusted for messages of up to `max_frame` bytes.
     ///
     /// The queues grow to hold two such messages, because all parts of a message are queued at once and losing one part
-    /// loses the whole message.
+    /// loses the whole message. The frame limit is at least 16 KiB, because peers fill their frames up to that size.
     #[must_use]
     pub fn with_max_frame(self, max_frame: usize) -> Self {
         let two = max_frame.saturating_mul(2);
         let scale = max_frame.div_ceil(Self::default().max_frame).max(1);
         Self {
-            max_frame,
+            max_frame: max_frame.max(FILLED_FRAME),
             queue_bytes: self.queue_bytes.max(two),
             queue_frames: self.queue_frames.max(two / PART),
             total_queue_bytes: self.total_queue_bytes.saturating_mul(scale),
             ..self
         }
+    }
+
+    /// Not part of the API: the length of the message that an outgoing `frame` is a part of, if that is above
+    /// `max_frame`. It carries a value that was stored under higher limits, and a full queue has to grow for it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn oversized_message(&self, frame: &[u8]) -> Option<usize> {
+        let messages = read_frame(frame).ok()?;
+        messages.iter().find_map(|message| match message {
+            Message::Part { length, .. } => {
+                usize::try_from(*length).ok().filter(|length| *length > self.max_frame)
+            }
+            _ => None,
+        })
     }
 
     /// Returns the redial delay after `failures` earlier consecutive failures, with jitter.

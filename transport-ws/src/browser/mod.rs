@@ -268,7 +268,11 @@ impl<C: Timer + Clone + 'static> Transport for WebSockets<C> {
         let Some(up) = up else { return };
         let unsent = up.socket.unsent();
         if unsent > 0 && unsent + frame.len() > self.settings.queue_bytes {
-            return; // The other side is too slow.
+            let grown = self.settings.oversized_message(&frame).map_or(0, |length| length.saturating_mul(2));
+            self.settings.queue_bytes = self.settings.queue_bytes.max(grown);
+            if unsent + frame.len() > self.settings.queue_bytes {
+                return; // The other side is too slow.
+            }
         }
         let message = match &mut up.keys {
             Some((sealer, _)) => sealer.seal(&frame).ok(),
