@@ -29,7 +29,8 @@ pub struct Settings {
     ///
     /// Default: 1 MiB. Range: 64 bytes to 32 MiB.
     pub max_value: usize,
-    /// The maximum size of a frame, in bytes.
+    /// The maximum size of a frame, and of a message from an observer, in bytes. Seats and spares may send longer
+    /// messages in parts, so that values stay readable that were stored under higher limits.
     ///
     /// Default: 4 MiB. Range: `max_key` + `max_value` + 4 KiB to 64 MiB.
     pub max_frame: usize,

@@ -14,7 +14,7 @@ use crate::types::Opening;
 pub struct Record {
     /// The key, which is compared bytewise. At most 8 KiB.
     pub key: Vec<u8>,
-    /// The value. At most [`max_frame`](crate::Settings::max_frame) bytes.
+    /// The value. At most the largest [`max_frame`](crate::Settings::max_frame) that any seat has had, in bytes.
     pub value: Vec<u8>,
 }
 

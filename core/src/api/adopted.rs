@@ -25,8 +25,8 @@ impl Call {
         if id.fits(limit) { Ok(()) } else { check_size("key", id.key().len(), limit) }
     }
 
-    /// A value cannot be left to the seats, because a seat closes a link that carries too large a message. So the call
-    /// first waits for a reply, which a seat's announcement precedes.
+    /// A value cannot be left to the seats, because one that runs 0.1.1 closes a link that carries too large a message.
+    /// So the call first waits for a reply, which a seat's announcement precedes.
     pub(super) async fn check_value(&self, what: &str, value: &Value) -> Result<(), Error> {
         let shared = &self.cluster.shared;
         let (size, own) = (value.cbor().len(), shared.settings.max_value);

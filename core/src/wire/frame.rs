@@ -87,6 +87,14 @@ pub(crate) fn protocol_of(bytes: &[u8]) -> Option<u64> {
     is_hello.then_some(version)
 }
 
+/// Reads only the number of a request, from the start of its encoding. Returns `None` for any other message.
+pub(crate) fn request_number(start: &[u8]) -> Option<u64> {
+    let mut r = Reader::new(start);
+    r.array().ok()?;
+    let is_request = r.uint().ok()? == 30;
+    r.uint().ok().filter(|_| is_request)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -96,6 +104,15 @@ mod tests {
         assert_eq!(protocol_of(&[0x81, 0x82, 0x00, 0x82, 0x09, 0x61, 0x78]), Some(9));
         assert_eq!(protocol_of(&[0x81, 0x82, 0x01, 0x82, 0x09, 0x61, 0x78]), None);
         assert_eq!(protocol_of(&[]), None);
+    }
+
+    #[test]
+    fn finds_the_number_in_the_start_of_a_request() {
+        let request =
+            encode(&Message::Request { number: 300, op: crate::wire::Op::Status {}, patience: None });
+        assert_eq!(request_number(&request[..request.len() - 1]), Some(300));
+        assert_eq!(request_number(&encode(&Message::Cancel { number: 300 })), None);
+        assert_eq!(request_number(&[]), None);
     }
 
     #[test]

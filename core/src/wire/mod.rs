@@ -25,7 +25,7 @@ pub(crate) mod versions;
 pub(crate) use announcement::Announcement;
 pub(crate) use beat::{Beat, EchoId};
 pub(crate) use flags::{Asked, Asking, Flags, Horizons, Subject};
-pub(crate) use frame::{Messages, protocol_of};
+pub(crate) use frame::{Messages, protocol_of, request_number};
 pub use frame::{read_frame, write_frame};
 pub use hello::{Claim, Conflict, Hello, Run};
 pub use items::{

@@ -11,10 +11,13 @@ use crate::replica::liveness::extension;
 use crate::replica::peers::{GreetedAs, SeatAddresses};
 use crate::replica::reconfig::bootstrap;
 use crate::replica::runtime::{Event, Origin, PartHeader, Sender};
+use crate::settings::MAX_FRAME;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Error, Seat};
 use crate::wire::versions::{HAS_HELLO, versions_differ};
-use crate::wire::{Beat, Hello, Message, Messages, Outcome, PROTOCOL, Source, Terms, outside, protocol_of};
+use crate::wire::{
+    Beat, Hello, Message, Messages, Outcome, PROTOCOL, Source, Terms, outside, protocol_of, request_number,
+};
 
 impl Replica {
     /// Decodes and handles one message at a time, so that a frame takes no more memory than its largest message.
@@ -272,6 +275,11 @@ impl Replica {
     /// Adds a part to a long message, and handles the message once it is complete.
     fn handle_part(&mut self, link: LinkId, header: PartHeader, bytes: &[u8]) {
         self.acknowledge_part(link);
+        if header.length > self.peers.message_limit(&self.cx, link) as u64
+            && header.length <= MAX_FRAME as u64
+        {
+            return self.discard_part(link, header, bytes);
+        }
         let why = match self.peers.record_part(&self.cx, link, header, bytes) {
             Ok(None) => return,
             Ok(Some(whole)) => match decode(&whole) {
@@ -283,5 +291,17 @@ impl Replica {
             Err(why) => why,
         };
         self.close(link, CloseReason::Faulty(why));
+    }
+
+    /// An observer with higher limits has sent more than this node keeps. The link stays up, and a request fails at its
+    /// first part.
+    fn discard_part(&mut self, link: LinkId, header: PartHeader, bytes: &[u8]) {
+        if header.at == 0
+            && let Some(number) = request_number(bytes)
+        {
+            let (size, limit) = (header.length, self.cx.settings.max_value as u64);
+            let outcome = Outcome::Failed { error: Error::TooLarge { what: "request".into(), size, limit } };
+            self.cx.outbox.send(&[link], &Message::Response { number, outcome });
+        }
     }
 }

@@ -19,13 +19,13 @@ mod voting;
 
 use std::time::Duration;
 
-use tracing::{debug, warn};
+use tracing::debug;
 
 use crate::replica::runtime::{
     Context, Event, FRAME, Identity, MAX_WAITING, Outbox, PartHeader, Parts, Timer,
 };
 use crate::rules::Rules;
-use crate::settings::millis;
+use crate::settings::{MAX_FRAME, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Incarnation, KeyId, Seat};
@@ -101,6 +101,17 @@ struct Link {
     copied: Option<u32>,
     /// The change number after which the peer has last pulled.
     pulled_after: u64,
+}
+
+impl Link {
+    fn is_store(&self) -> bool {
+        self.hello.as_ref().is_some_and(|hello| hello.claim.is_some())
+    }
+
+    /// A store may hold values that were written under any limits, and the cluster needs this node to take them.
+    fn message_limit(&self, cx: &Context) -> usize {
+        if self.is_store() { MAX_FRAME } else { cx.settings.max_frame.max(FRAME) }
+    }
 }
 
 /// The fields of [`Input::LinkUp`](crate::replica::Input::LinkUp).
@@ -303,15 +314,21 @@ impl Peers {
             // The wait for the `Hello` is the only estimate until the first pong. A successor's wait is no latency.
             from.round_trip = cx.now.saturating_sub(from.up_since);
         }
+        // A peer fills its frames up to `FRAME`, whatever this node's limit is.
         let limit = match from.hello {
-            Some(_) => cx.settings.max_frame,
-            None => cx.settings.max_frame.min(FRAME),
+            Some(_) => cx.settings.max_frame.max(FRAME),
+            None => FRAME,
         };
         Some(if len > limit {
             Err(format!("sent a frame of {len} bytes, over the limit of {limit}"))
         } else {
             Ok(())
         })
+    }
+
+    /// The length, in bytes, of the longest message that this node keeps from a peer.
+    pub(crate) fn message_limit(&self, cx: &Context, link: LinkId) -> usize {
+        self.links.get(&link).map_or(0, |link| link.message_limit(cx))
     }
 
     /// Adds a part of a long message. Returns the message once it is complete.
@@ -327,13 +344,15 @@ impl Peers {
     ) -> Result<Option<Vec<u8>>, String> {
         let Some(from) = self.links.get_mut(&link) else { return Ok(None) };
         from.parts.since = cx.now;
-        let message = from.parts.add(header, bytes, cx.settings.max_frame).inspect_err(|reason| {
-            warn!(reason, "closing a link: raise max_frame on this node to that of its peers");
-        })?;
-        let waiting: usize = self.links.values().map(|link| link.parts.len()).sum();
-        if waiting > MAX_WAITING.max(2 * cx.settings.max_frame) {
+        let (limit, is_store) = (from.message_limit(cx), from.is_store());
+        let message = from.parts.add(header, bytes, limit)?;
+        // Stores and observers have separate budgets, so that observers cannot displace a store's message.
+        let competes = |link: &Link| link.is_store() == is_store && link.parts.len() > 0;
+        let waiting: usize =
+            self.links.values().filter(|link| competes(link)).map(|link| link.parts.len()).sum();
+        if waiting > MAX_WAITING.max(2 * limit) {
             // To limit memory, drop the message that has waited longest for its next part.
-            let stalest = self.links.values_mut().filter(|link| link.parts.len() > 0);
+            let stalest = self.links.values_mut().filter(|link| competes(link));
             if let Some(stalest) = stalest.min_by_key(|link| link.parts.since) {
                 stalest.parts = Parts::default();
             }

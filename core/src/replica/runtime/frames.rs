@@ -155,6 +155,16 @@ mod tests {
     }
 
     #[test]
+    fn the_limit_grows_for_a_stored_value_above_the_frame_limit() {
+        let mut outbox = Outbox::new(4 << 20, Rules::default(), None);
+        let refusal = |length| crate::wire::Message::Refuse { reason: "x".repeat(length) };
+        outbox.send(&[LinkId(1)], &refusal(1 << 20));
+        assert_eq!(outbox.max_waiting, MAX_WAITING);
+        outbox.send(&[LinkId(1)], &refusal(5 << 20));
+        assert!(outbox.max_waiting >= 40 << 20);
+    }
+
+    #[test]
     fn the_longest_message_fits_on_the_links_to_four_seats() {
         let longest = 32 << 20;
         let (outbox, message) = (Outbox::new(longest, Rules::default(), None), vec![0; longest]);

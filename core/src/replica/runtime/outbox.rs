@@ -52,7 +52,7 @@ pub(crate) const MAX_WAITING: usize = 32 << 20;
 #[derive(Clone)]
 pub(crate) struct Outbox {
     max_frame: usize,
-    /// [`MAX_WAITING`], raised if the frame limit is above its default.
+    /// [`MAX_WAITING`], raised if the frame limit or a sent message is above the default frame limit.
     pub(super) max_waiting: usize,
     rules: Rules,
     /// `None` for an observer.
@@ -128,17 +128,19 @@ impl Outbox {
         self.scratch.clear();
         message.write(&mut self.scratch);
         let frames = if self.needs_durability(message) { &mut self.awaiting_batch } else { &mut self.free };
-        let (written, limit) = (self.scratch.written(), self.max_waiting);
+        let written = self.scratch.written();
         if written.len() + HEAD.len() <= self.max_frame {
-            links.iter().for_each(|link| frames.add(*link, &[written], self.max_frame, limit));
+            links.iter().for_each(|link| frames.add(*link, &[written], self.max_frame, self.max_waiting));
             return;
         }
+        // A stored value can be above this node's own limits.
+        self.max_waiting = self.rules.max_waiting(self.max_waiting.max(written.len().saturating_mul(8)));
         self.long_messages += 1;
         let frame = self.max_frame.min(PART);
         let parts: Vec<Vec<u8>> =
             parts::split(self.long_messages, written, frame).map(|part| encode(&part)).gather();
         let parts: Vec<&[u8]> = parts.iter().map(Vec::as_slice).gather();
-        links.iter().for_each(|link| frames.add(*link, &parts, frame, limit));
+        links.iter().for_each(|link| frames.add(*link, &parts, frame, self.max_waiting));
     }
 
     /// Records that no message sent on a link before `sent` is still in transit: the link came up at that time, or the

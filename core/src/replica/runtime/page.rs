@@ -49,7 +49,7 @@ impl Page {
         self.add_bytes(key.len() + entry + PER_ITEM)
     }
 
-    /// The first item always fits, because the settings guarantee that a frame holds the largest key and value.
+    /// The first item always fits, because a store's message may be as long as any stored key and value.
     pub(crate) fn add_bytes(&mut self, bytes: usize) -> bool {
         let fits = std::mem::take(&mut self.is_empty) || bytes <= self.remaining;
         if fits {

@@ -55,7 +55,7 @@ fn a_client_keeps_limits_that_it_has_set() {
     assert_eq!(limit(world.run(client.put("key", "v".repeat(200)))), 200);
 }
 
-/// A seat would close the link that carries such a value, and the client would send it again for ever.
+/// A seat that runs 0.1.1 would close the link that carries such a value, and the client would send it again for ever.
 #[test]
 fn a_first_call_beyond_the_seats_limits_is_refused() {
     let mut world = World::new();

@@ -45,6 +45,16 @@ fn a_long_frame_before_a_hello_closes_the_link() {
     assert!(world.are_linked(1, 2));
 }
 
+#[test]
+fn a_message_above_the_highest_frame_limit_closes_the_link() {
+    let part = |length| write_frame(&[Message::Part { of: 1, length, at: 0, bytes: [0].into() }]);
+    let mut world = linked(true);
+    world.frame(2, 1, part(64 << 20));
+    assert!(world.are_linked(1, 2));
+    world.frame(2, 1, part((64 << 20) + 1));
+    assert!(!world.are_linked(1, 2));
+}
+
 /// The bootstrap of a cluster, with stores in these seats.
 fn bootstrap(cluster: &str, cluster_size: u32, seats: &[u8]) -> Value {
     let mut w = Writer::new();

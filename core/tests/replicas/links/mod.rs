@@ -4,5 +4,6 @@ mod addresses;
 mod duplicate_links;
 mod full;
 mod hostile;
+mod limits;
 mod slow_links;
 mod status;

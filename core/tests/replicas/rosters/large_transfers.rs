@@ -15,6 +15,15 @@ fn small_frames() -> Settings {
     Settings { max_key: 64, max_value: 1_024, max_frame: 5_200, ..Settings::default() }
 }
 
+/// A peer that runs 0.1.1 closes a link that carries a longer message.
+fn assert_log_fits_in_frames(world: &World) {
+    let limit = world.settings.max_frame as u64;
+    for (_, message) in world.log.as_ref().unwrap() {
+        assert!(!matches!(message, Message::Part { length, .. } if *length > limit));
+    }
+    assert_eq!(world.closed, []);
+}
+
 /// Takes seat 3 out while `count` puts of `length` bytes are accepted and not decided.
 fn replace_with_undecided(world: &mut World, count: usize, length: usize) -> Vec<CallId> {
     let next = NextRoster::without(&world.status(1), world.holder(1, 3));
@@ -93,12 +102,13 @@ fn pages_of_listings_and_watches_fit_in_small_frames() {
     }
     world.start(9);
     world.link(9, 1);
+    world.log = Some(Vec::new());
     let (bucket, prefix) = (Bucket::default(), String::new());
     let keys = world.call(9, Op::Keys { bucket: bucket.clone(), prefix: prefix.clone(), after: None }, None);
     let changes = world.call(9, Op::Changes { bucket, prefix, after: None }, None);
     assert!(matches!(world.outcome(keys), Some(Outcome::Keys { more: true, .. })));
     assert!(matches!(world.outcome(changes), Some(Outcome::Changes { more: true, .. })));
-    assert_eq!(world.closed, []);
+    assert_log_fits_in_frames(&world);
 }
 
 #[test]
@@ -113,9 +123,10 @@ fn a_query_for_many_puts_of_one_key_fits_in_a_small_frame() {
         Op::Put { id: key("contended"), entry, within: None, turn: None }
     };
     let puts: Vec<_> = (1..=500).map(|n| world.call(1, erasable(n), None)).collect();
+    world.log = Some(Vec::new());
     world.link_all(&[1, 2, 3]);
     world.pass(1);
-    assert_eq!(world.closed, []);
+    assert_log_fits_in_frames(&world);
     assert!(puts.iter().all(|put| world.has_value(*put)));
 }
 

@@ -59,7 +59,7 @@ impl Reporter<'_> {
         settings::find(&seats, &mut findings);
         links::find(self.peers, self.cx.now, &mut findings);
         findings.extend(self.missing_votes());
-        // A response above `max_frame` would close its link.
+        // A response above `max_frame` would close the link of a client that runs 0.1.1.
         let mut bytes = 0;
         findings.retain(|finding| {
             bytes += finding.text.len();

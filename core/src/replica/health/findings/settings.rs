@@ -43,7 +43,7 @@ const COMPARED: &[Compared] = &[
         value: |settings| settings.max_frame as u64,
         severity: Severity::Problem,
         causes: Some("Timeout"),
-        effect: "a seat drops links that carry larger values, and cannot catch up",
+        effect: "a seat refuses larger requests, and one that runs 0.1.1 drops links that carry larger values",
     },
     Compared {
         name: "max_requests",
