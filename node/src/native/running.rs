@@ -231,6 +231,13 @@ impl NativeNode {
         self.ended().await.ok();
     }
 
+    /// Not part of the API: declares that this process exits once its nodes have stopped, so that none of them waits
+    /// for its libp2p ports to be free. This is for the CLI.
+    #[doc(hidden)]
+    pub fn expect_process_exit() {
+        super::shutdown::expect_exit();
+    }
+
     /// Returns the seat that the node was started with, or `None` for an observer.
     ///
     /// A spare may since have been assigned a different seat. With [`peers`](crate::NativeBuilder::peers), this is the

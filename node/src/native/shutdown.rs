@@ -3,6 +3,7 @@
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -18,6 +19,16 @@ use crate::storage::{Aside, LogStorage};
 /// its port for up to nine round trips, and those take seconds on a slow link or a starved CPU.
 const PORT_TIMEOUT: Duration = Duration::from_secs(60);
 const PORT_PROBE_INTERVAL: Duration = Duration::from_millis(2);
+
+/// The same in a process that is about to exit. It lets QUIC notify the peers, which the kernel would not.
+const EXIT_PORT_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// Process-wide, so that it also applies to the nodes within an instance.
+static IS_EXITING: AtomicBool = AtomicBool::new(false);
+
+pub(super) fn expect_exit() {
+    IS_EXITING.store(true, Ordering::Relaxed);
+}
 
 pub(crate) struct Resources {
     pub(crate) server: Option<JoinHandle<()>>,
@@ -40,15 +51,22 @@ impl Resources {
             #[cfg(feature = "disk")]
             set_aside(_folder).await;
         }
-        // QUIC closes its socket in a task of its own, for which libp2p offers no way to wait.
-        let deadline = Instant::now() + PORT_TIMEOUT;
-        for multiaddr in &self.multiaddrs {
-            while bind_error(multiaddr) == Some(ErrorKind::AddrInUse) {
-                if Instant::now() >= deadline {
-                    return warn!("{multiaddr} is still in use");
-                }
-                sleep(PORT_PROBE_INTERVAL).await;
+        wait_for_ports(&self.multiaddrs, &IS_EXITING).await;
+    }
+}
+
+/// QUIC closes its socket in a task of its own, for which libp2p offers no way to wait.
+async fn wait_for_ports(multiaddrs: &[String], is_exiting: &AtomicBool) {
+    let started = Instant::now();
+    for multiaddr in multiaddrs {
+        while bind_error(multiaddr) == Some(ErrorKind::AddrInUse) {
+            if is_exiting.load(Ordering::Relaxed) && started.elapsed() >= EXIT_PORT_TIMEOUT {
+                return;
             }
+            if started.elapsed() >= PORT_TIMEOUT {
+                return warn!("{multiaddr} is still in use");
+            }
+            sleep(PORT_PROBE_INTERVAL).await;
         }
     }
 }
@@ -70,5 +88,23 @@ async fn set_aside(folder: PathBuf) {
         Ok(Ok(())) => tracing::info!("moved this node's store to {place}/taken-out"),
         Ok(Err(error)) => warn!("{error}"),
         Err(_) => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_an_exiting_process_leaves_a_port_in_use() {
+        let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+        let held = [format!("/ip4/127.0.0.1/udp/{}/quic-v1", socket.local_addr().unwrap().port())];
+        for is_exiting in [false, true] {
+            let flag = AtomicBool::new(is_exiting);
+            let waited = timeout(2 * EXIT_PORT_TIMEOUT, wait_for_ports(&held, &flag)).await;
+            assert_eq!(waited.is_ok(), is_exiting);
+        }
     }
 }

@@ -42,8 +42,9 @@ fn abandoned_disk() -> Failure {
 }
 
 /// Ends the process with an error unless it exits in time. Closing a store waits for its disk, and so can block the
-/// runtime.
+/// runtime. From now on, nodes that stop do not wait for their ports.
 pub(crate) fn exit_within(limit: Duration) {
+    NativeNode::expect_process_exit();
     let watchdog = std::thread::Builder::new().spawn(move || {
         std::thread::sleep(limit);
         let status = logs::report(&abandoned_disk());

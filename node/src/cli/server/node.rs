@@ -82,6 +82,8 @@ pub(crate) async fn serve(node: &NativeNode, args: &NodeArgs) -> Result<Exit, Fa
         return shell::run(std::slice::from_ref(node), &banner(node, args)).await;
     }
     info!("{}", banner(node, args));
+    // No other node follows this one, whatever stops it.
+    NativeNode::expect_process_exit();
     wait(node, &mut signals::listen()?, pending::<()>()).await.map(|_| Exit::Done)
 }
 

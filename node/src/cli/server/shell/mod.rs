@@ -53,6 +53,7 @@ pub(crate) async fn run(nodes: &[NativeNode], banner: &str) -> Result<Exit, Fail
     if interactive && end.is_ok() {
         output::line("Goodbye.")?;
     }
+    NativeNode::expect_process_exit();
     leave(nodes).await;
     end.map(|()| if interactive { Exit::Done } else { failed })
 }
