@@ -25,6 +25,7 @@ pub mod objects;
 #[doc(hidden)]
 pub mod ordered;
 mod read;
+mod stream;
 
 use std::borrow::Cow;
 
@@ -37,6 +38,9 @@ use read::{may_be_json, read};
 
 /// The member name of the escape for CBOR that JSON cannot represent.
 const MARK: &str = "$cbor";
+
+/// Longer text is converted without a tree. In bytes.
+const MAX_TREE_TEXT: usize = 64 << 10;
 
 /// The head of a CBOR array with one item.
 const ARRAY_OF_ONE: u8 = 0x81;
@@ -52,9 +56,9 @@ const TWO_64: f64 = 18_446_744_073_709_551_616.0;
 /// escape that is not one CBOR item in hexadecimal.
 pub fn from_argument(text: &str) -> Result<Vec<u8>, Error> {
     if may_be_json(text)
-        && let Ok(json) = read(text)?
+        && let Ok(cbor) = convert(text)?
     {
-        return json.to_cbor();
+        return Ok(cbor);
     }
     let mut w = Writer::new();
     w.text(text);
@@ -66,7 +70,24 @@ pub fn from_argument(text: &str) -> Result<Vec<u8>, Error> {
 /// # Errors
 /// Returns [`Error::InvalidArgument`] if the text is not valid JSON, and in the same cases as [`from_argument`].
 pub fn from_text(text: &str) -> Result<Vec<u8>, Error> {
-    read(text)?.map_err(|error| Error::invalid(format!("invalid JSON: {error}")))?.to_cbor()
+    convert(text)?.map_err(|error| Error::invalid(format!("invalid JSON: {error}")))
+}
+
+/// Returns why text is not JSON. For the binary; not a stable API.
+#[doc(hidden)]
+pub fn syntax_error(text: &str) -> Option<serde_json::Error> {
+    stream::convert(text).ok()?.err()
+}
+
+/// The inner error means that the text is not JSON, and the outer error that it cannot be stored exactly.
+fn convert(text: &str) -> Result<Result<Vec<u8>, serde_json::Error>, Error> {
+    if text.len() > MAX_TREE_TEXT {
+        return stream::convert(text);
+    }
+    match read(text)? {
+        Ok(json) => json.to_cbor().map(Ok),
+        Err(error) => Ok(Err(error)),
+    }
 }
 
 /// Lists the numbers in JSON text that do not print back as typed, each with its printed form.
@@ -78,7 +99,7 @@ pub fn from_text(text: &str) -> Result<Vec<u8>, Error> {
 /// assert_eq!(numbers, [("1.10", "1.1".to_owned())]);
 /// ```
 pub fn rewritten_numbers(text: &str) -> impl Iterator<Item = (&str, String)> {
-    let json = if may_be_json(text) && matches!(read(text), Ok(Ok(_))) { text } else { "" };
+    let json = if may_be_json(text) && matches!(convert(text), Ok(Ok(_))) { text } else { "" };
     read::numbers(json).filter_map(|typed| {
         let printed = display(&from_text(typed).ok()?);
         (printed != typed).then_some((typed, printed))

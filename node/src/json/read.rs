@@ -28,10 +28,18 @@ pub(super) fn may_be_json(text: &str) -> bool {
 
 /// Parses JSON. The inner error means that the text is not JSON, and the outer error that it cannot be stored exactly.
 pub(super) fn read(text: &str) -> Result<Result<Json, serde_json::Error>, Error> {
+    read_with(text, |text| serde_json::from_str(text))
+}
+
+/// Like [`read`], with another parser.
+pub(super) fn read_with<T>(
+    text: &str,
+    parse: impl FnOnce(&str) -> Result<T, serde_json::Error>,
+) -> Result<Result<T, serde_json::Error>, Error> {
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
     let refused = |why: String| Err(Error::invalid(format!("{why}: quote it to make it a string")));
-    match serde_json::from_str(text) {
-        Ok(json @ Json::String(_)) => Ok(Ok(json)),
+    match parse(text) {
+        Ok(json) if text.starts_with('"') => Ok(Ok(json)),
         Ok(json) => match numbers(text).find(|number| !keeps_its_value(number)) {
             Some(number) => refused(format!("{number} does not fit in 64 bits")),
             None => Ok(Ok(json)),

@@ -133,6 +133,14 @@ fn a_file_comes_back_as_it_was() {
 }
 
 #[test]
+fn input_above_any_limit_does_not_misstate_the_limit() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    file.as_file().set_len(100 << 20).unwrap();
+    let line = error(&["set", "k", &format!("@{}", file.path().display()), "--at", &free_address()], 2);
+    assert!(line.contains("more than 64 MiB") && line.contains("1MiB by default"), "{line}");
+}
+
+#[test]
 fn what_is_listed_can_be_typed() {
     let script = "put 117.63331139400017 a\nput '\"1\"' b\nput '\"\\u001b[2J\"' c\nput 1 d\nkeys\nget 117.63331139400017";
     let output = paxoskv(&["demo"], script);

@@ -42,7 +42,7 @@ fn in_text(name: &str, text: &str, advice: &str) -> Option<String> {
     }
     if name.to_ascii_lowercase().ends_with(".json") || resembles_json(content) {
         // Unlike `IgnoredAny`, this parser recognises a trailing comma.
-        let error = serde_json::from_str::<serde_json::Value>(content).err()?;
+        let error = json::syntax_error(content)?;
         return Some(format!("invalid JSON ({error}), so it is read as a string; correct it, or {advice}"));
     }
     (content.len() < text.len())

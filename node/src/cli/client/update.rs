@@ -125,7 +125,7 @@ async fn pipe(command: &[OsString], input: Vec<u8>) -> Result<Vec<u8>, Failure> 
     let read = async {
         let mut printed = Vec::new();
         stdout.take(MAX_INPUT_LEN + 1).read_to_end(&mut printed).await.map_err(failed)?;
-        value::within_limit(printed)
+        value::within_limit(OUTPUT, printed)
     };
     // Both run at once, because a large value fills either pipe.
     let ((), printed) = tokio::try_join!(write, read)?;

@@ -2,6 +2,7 @@
 
 use std::io::Read;
 
+use paxoskv::codec::Writer;
 use paxoskv::json;
 use paxoskv::{Error, Key, Value};
 
@@ -115,7 +116,11 @@ fn encode_text(text: &str, form: Form) -> Result<Vec<u8>, Failure> {
         Form::Auto => json::from_argument(text)
             .map_err(|error| Failure { message: format!("{error}, or {USE_TEXT}"), ..error.into() })?,
         Form::Json => json::from_text(text)?,
-        Form::Text => json::to_cbor(&text.into())?,
+        Form::Text => {
+            let mut w = Writer::new();
+            w.text(text);
+            w.finish()
+        }
         Form::Bytes => json::byte_string(text.as_bytes()),
     })
 }
@@ -144,13 +149,18 @@ fn read_all<R: Read>(name: &str, open: impl FnOnce() -> std::io::Result<R>) -> R
     open()
         .and_then(|input| input.take(MAX_INPUT_LEN + 1).read_to_end(&mut bytes))
         .map_err(|e| Failure::error(format!("cannot read the value from {name}: {e}")))?;
-    within_limit(bytes)
+    within_limit(name, bytes)
 }
 
-pub(super) fn within_limit(bytes: Vec<u8>) -> Result<Vec<u8>, Failure> {
-    let size = bytes.len() as u64;
-    if size > MAX_INPUT_LEN {
-        return Err(Error::TooLarge { what: "value".into(), size, limit: MAX_INPUT_LEN }.into());
+/// Reading stops after [`MAX_INPUT_LEN`], so neither the input's size nor the cluster's limit is known here.
+pub(super) fn within_limit(name: &str, bytes: Vec<u8>) -> Result<Vec<u8>, Failure> {
+    if bytes.len() as u64 > MAX_INPUT_LEN {
+        let message = format!(
+            "{name} has more than {} MiB, which is too large for a value: the limit is --max-value at the nodes, 1MiB \
+             by default; check that it is the right input, or split it into several keys",
+            MAX_INPUT_LEN >> 20
+        );
+        return Err(Failure { code: "TooLarge", ..Failure::new(Exit::Usage, message) });
     }
     Ok(bytes)
 }
