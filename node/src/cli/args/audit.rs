@@ -174,11 +174,13 @@ impl<'a> Audit<'a> {
             "conflict_exit_code" if self.is_given("steal") => Some("--steal takes a lock that is held"),
             "conflict_exit_code" if !self.is_given("timeout") => Some("it needs --timeout"),
             "default" if self.is_given("wait") => Some("--wait prints a stored value or fails"),
-            "at" | "cluster" | "cluster_size" | "ca_file" | "timeout" | "max_key" | "max_value"
+            "at" | "peers" | "cluster" | "cluster_size" | "ca_file" | "timeout" | "max_key" | "max_value"
                 if self.makes_pass() =>
             {
                 Some("a pass is signed offline, and is valid wherever its secret is")
             }
+            "peers" if self.is_given("at") => Some("--at overrides it"),
+            "peers" if self.is_given("ticket") => Some("--ticket overrides it"),
             _ => None,
         }
     }

@@ -10,10 +10,13 @@ use super::parse::{GivenTicket, sizes, ticket};
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ConnectionArgs {
-    /// A node: host:port, ws://…, wss://… or a multiaddr; repeatable [default: from the ticket, or local ports from
-    /// 7401]
+    /// A node: host:port, ws://…, wss://… or a multiaddr; repeatable [default: from the ticket, or --peers and
+    /// local ports from 7401]
     #[arg(long, env = "PAXOSKV_AT", value_name = "ADDR", value_delimiter = ',')]
     pub(crate) at: Vec<String>,
+    /// The instances' --peers, to try without --at or a ticket; a local node of their cluster is preferred
+    #[arg(long, env = "PAXOSKV_PEERS", value_name = "ADDR", value_delimiter = ',')]
+    pub(crate) peers: Vec<String>,
     /// Expected cluster name [default: any]
     #[arg(long, env = "PAXOSKV_CLUSTER", value_name = "NAME")]
     pub(crate) cluster: Option<String>,

@@ -13,6 +13,7 @@ use paxoskv::storage::{LogStorage, StorageError};
 use paxoskv::{Backup, Cluster, Contents, Error, SavedKey, Seat, data_folder};
 
 use super::deadline::{Deadline, TIMEOUT, timed};
+use super::omitted::Omitted;
 use crate::cli::args::{BackupArgs, InspectArgs, RestoreArgs};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::spool::Spool;
@@ -70,7 +71,7 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send
     tokio::task::spawn_blocking(work).await?
 }
 
-/// Writes all keys, and returns the number of user keys that have a value.
+/// Writes the snapshot, and returns the number of user keys that have a value.
 async fn write(
     cluster: &Cluster,
     to: impl Write + Send + 'static,
@@ -80,6 +81,7 @@ async fn write(
     let spool = Spool::start(to).map_err(|e| failed(name, &e))?;
     let has_limit = deadline.left().is_some();
     let progress = key_counter();
+    let mut omitted = Omitted::default();
     let copy = async {
         let status = timed!(cluster.status(), deadline).await?;
         let mut keys = cluster.backup();
@@ -88,6 +90,7 @@ async fn write(
         let mut count = 0;
         while let Some(key) = next {
             count += u64::from(has_user_value(&key));
+            omitted.note(&key);
             progress.inc(1);
             out.add(key).map_err(|e| failed(name, &e))?;
             if spool.is_full() {
@@ -101,7 +104,10 @@ async fn write(
         done = copy => done?,
         error = outage(cluster, &progress), if !has_limit => return Err(error.into()),
     };
-    spool.drain().await.map(|()| count).map_err(|e| failed(name, &e))
+    deadline.excluding(spool.drain()).await.map_err(|e| failed(name, &e))?;
+    progress.finish_and_clear();
+    omitted.warn(cluster, deadline).await;
+    Ok(count)
 }
 
 /// The backup has no timeout of its own, which would include the waits for its reader.

@@ -3,6 +3,8 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | `oneshot` | Connecting as an observer for one operation |
+//! | `addresses` | Choosing where to look for the cluster |
+//! | `identity` | Finding out which cluster is at an address |
 //! | `operation` | Dispatch, and `get` and the other small operations |
 //! | `write` | `put`, `set`, `swap` and `erase` |
 //! | `erase_prefix` | `erase --prefix` |
@@ -12,17 +14,21 @@
 //! | `watch` | `watch` and its quorum notices |
 //! | `listings` | `keys`, `locks` and `sessions` |
 //! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
+//! | `omitted` | The warning about keys that a backup leaves out |
 //! | `upgrade` | `upgrade`, and the releases that other commands show |
 //! | `aftermath` | Warnings after a backup or a change of the seats |
 //! | `deadline` | A command's time limit |
 //! | `unreachable` | Diagnosing addresses at which no node answered |
 
+pub(super) mod addresses;
 mod aftermath;
 pub(super) mod backup;
 pub(super) mod deadline;
 mod erase_prefix;
+pub(super) mod identity;
 mod listings;
 mod misread;
+mod omitted;
 pub(super) mod oneshot;
 pub(super) mod operation;
 pub(super) mod unreachable;

@@ -5,20 +5,17 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures::StreamExt;
-use paxoskv::{Effect, Error, FIRST_PORT, NativeNode, Secret, Settings, native};
+use paxoskv::{Effect, Error, NativeNode, Secret, Settings, native};
 
 use super::deadline::{Deadline, TIMEOUT};
-use super::operation;
 use super::unreachable::Unreachable;
 use super::value::Dash;
+use super::{addresses, operation};
 use crate::cli::args::{ConnectionArgs, Operation};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::logs;
 use crate::cli::system::signals::{self, Signals};
 use crate::cli::system::{secret, warnings};
-
-/// The number of local ports to try if the cluster size is unknown.
-const PORTS: u8 = 7;
 
 /// How long a watch waits for a connection before it prints a notice.
 const NOTICE_AFTER: Duration = Duration::from_secs(10);
@@ -46,8 +43,7 @@ pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Res
     operation::check(&operation)?;
     let input = operation::read_input(&operation, Dash::StandardInput).await?;
     let (size, deadline) = (input.size(), Deadline::after(timeout));
-    let addresses = addresses(&connection);
-    let node = deadline.limit(observer(&connection, &addresses)).await?;
+    let (node, addresses) = connect(&connection, deadline).await?;
     let unconnected = Cell::new(matches!(operation, Operation::Watch(_)));
     let done = tokio::select! {
         done = operation::run(node.cluster(), &operation, input, deadline) => match done {
@@ -122,23 +118,6 @@ async fn next_signal(signals: &mut Option<Signals>) {
     }
 }
 
-/// The addresses to try.
-pub(crate) fn addresses(connection: &ConnectionArgs) -> Vec<String> {
-    if !connection.at.is_empty() {
-        return connection.at.clone();
-    }
-    if let Some(given) = &connection.ticket {
-        let mut addresses = given.ticket.addresses.clone();
-        // Without libp2p support, skip multiaddrs if there are other addresses.
-        if !cfg!(feature = "libp2p") && addresses.iter().any(|at| !at.starts_with('/')) {
-            addresses.retain(|at| !at.starts_with('/'));
-        }
-        return addresses;
-    }
-    let ports = 1..=u16::from(connection.cluster_size.unwrap_or(PORTS));
-    ports.map(|n| format!("127.0.0.1:{}", FIRST_PORT + n)).collect()
-}
-
 /// Reads the secret from `--ticket` or `--secret-file`.
 pub(crate) async fn read_secret(connection: &ConnectionArgs) -> Result<Option<Secret>, Failure> {
     match &connection.ticket {
@@ -147,15 +126,18 @@ pub(crate) async fn read_secret(connection: &ConnectionArgs) -> Result<Option<Se
     }
 }
 
-/// Starts an observer that joins at `addresses`.
-pub(crate) async fn observer(
+/// Starts an observer, and returns it with the addresses at which it joins.
+pub(crate) async fn connect(
     connection: &ConnectionArgs,
-    addresses: &[String],
-) -> Result<NativeNode, Failure> {
-    observer_with(connection, read_secret(connection).await?, addresses).await
+    deadline: Deadline,
+) -> Result<(NativeNode, Vec<String>), Failure> {
+    let secret = deadline.limit(read_secret(connection)).await?;
+    let addresses = addresses::find(connection, &secret, deadline).await.preferred();
+    let node = deadline.limit(observer_with(connection, secret, &addresses)).await?;
+    Ok((node, addresses))
 }
 
-/// Like [`observer`], with a secret that has already been read.
+/// Starts an observer that joins at `addresses`.
 pub(crate) async fn observer_with(
     connection: &ConnectionArgs,
     secret: Option<Secret>,

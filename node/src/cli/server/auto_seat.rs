@@ -165,6 +165,7 @@ async fn first_status(observer: &NativeNode, addresses: &[String]) -> Result<Sta
 async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>, bool), Failure> {
     let connection = ConnectionArgs {
         at: args.join.clone(),
+        peers: Vec::new(),
         cluster: Some(args.cluster.clone()),
         cluster_size: None,
         secret_file: None,

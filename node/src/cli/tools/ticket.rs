@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 use std::io::IsTerminal;
-use std::net::IpAddr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fast_qr::QRBuilder;
@@ -11,7 +10,8 @@ use paxoskv::ticket::{MAX_LEN, Ticket};
 use paxoskv::{NativeNode, Secret};
 
 use crate::cli::args::{ConnectionArgs, PassArgs, TicketArgs};
-use crate::cli::client::deadline::TIMEOUT;
+use crate::cli::client::addresses::{self, is_loopback};
+use crate::cli::client::deadline::{Deadline, TIMEOUT};
 use crate::cli::client::oneshot;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, logs};
@@ -37,8 +37,9 @@ pub(crate) async fn run(args: TicketArgs) -> Result<Exit, Failure> {
         })?;
         return Ok(Exit::Done);
     }
-    let addresses = oneshot::addresses(&connection);
     let secret = oneshot::read_secret(&connection).await?;
+    let deadline = Deadline::after(Some(timeout.unwrap_or(TIMEOUT)));
+    let addresses = addresses::find(&connection, &secret, deadline).await.preferred();
     let node = oneshot::observer_with(&connection, secret.clone(), &addresses).await?;
     let ticket = tokio::select! {
         ticket = fetch(&node, &connection, secret.as_ref(), timeout.unwrap_or(TIMEOUT)) => ticket,
@@ -134,18 +135,6 @@ pub(crate) fn shareable(mut addresses: Vec<String>) -> Vec<String> {
     });
     addresses.truncate(MAX_ADDRESSES);
     addresses
-}
-
-/// Whether an address, URL or multiaddr is on the loopback interface.
-pub(crate) fn is_loopback(address: &str) -> bool {
-    let host = match address.strip_prefix("/ip4/").or(address.strip_prefix("/ip6/")) {
-        Some(rest) => rest.split('/').next(),
-        None => match address.strip_prefix("ws://").or(address.strip_prefix("wss://")).unwrap_or(address) {
-            rest if rest.starts_with('[') => rest[1..].split(']').next(),
-            rest => rest.split([':', '/']).next(),
-        },
-    };
-    host.is_some_and(|host| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback()))
 }
 
 #[cfg(test)]

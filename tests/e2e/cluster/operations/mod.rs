@@ -1,5 +1,7 @@
 //! An operator's tasks: backups, quotas and diagnosis.
 
+#[cfg(target_os = "linux")]
+mod addresses;
 mod backup;
 mod mistakes;
 mod quota;

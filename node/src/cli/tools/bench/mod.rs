@@ -20,12 +20,13 @@ use std::time::Duration;
 use futures::future::{join_all, try_join_all};
 use indicatif::{ProgressBar, ProgressStyle};
 use paxoskv::{Error, NativeNode};
-use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
 use crate::cli::args::BenchArgs;
+use crate::cli::client::deadline::Deadline;
 use crate::cli::client::deadline::TIMEOUT;
-use crate::cli::client::oneshot;
+use crate::cli::client::identity::accepts;
+use crate::cli::client::{addresses, oneshot};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output;
 use crate::cli::system::signals;
@@ -99,13 +100,13 @@ pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
 
 /// Starts observers, spread over the addresses. Each discovers the other nodes after it joins.
 async fn connect(args: &BenchArgs, limit: Duration) -> Result<Vec<NativeNode>, Failure> {
-    let mut addresses = oneshot::addresses(&args.connection);
+    let secret = oneshot::read_secret(&args.connection).await?;
+    let mut addresses =
+        addresses::find(&args.connection, &secret, Deadline::after(Some(limit))).await.preferred();
     let by_ticket = args.connection.at.is_empty() && args.connection.ticket.is_some();
     if args.connection.at.is_empty() && !by_ticket {
-        let answers =
-            join_all(addresses.iter().map(|address| timeout(PROBE_TIMEOUT, TcpStream::connect(address))))
-                .await;
-        let mut listening = answers.iter().map(|answer| matches!(answer, Ok(Ok(_))));
+        let answers = join_all(addresses.iter().map(|address| accepts(address, PROBE_TIMEOUT))).await;
+        let mut listening = answers.into_iter();
         let all = addresses.clone();
         addresses.retain(|_| listening.next().unwrap_or(false));
         if addresses.is_empty() {
@@ -118,11 +119,11 @@ async fn connect(args: &BenchArgs, limit: Duration) -> Result<Vec<NativeNode>, F
             ));
         }
     }
-    let secret = oneshot::read_secret(&args.connection).await?;
     let count = args.clients.min(args.connections) as usize;
     let nodes = addresses.iter().cycle().take(count).map(async |address| {
-        // Some of a ticket's addresses may be unreachable.
-        let at = if by_ticket { &addresses } else { std::slice::from_ref(address) };
+        // Some of a ticket's addresses may be unreachable, and multiaddrs among the peers have not been probed.
+        let is_unsure = by_ticket || args.connection.at.is_empty() && address.starts_with('/');
+        let at = if is_unsure { &addresses } else { std::slice::from_ref(address) };
         let node = oneshot::observer_with(&args.connection, secret.clone(), at).await?;
         let connected = tokio::select! {
             status = node.cluster().status().timeout(limit) => status.map(drop).map_err(Failure::from),

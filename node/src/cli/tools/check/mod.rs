@@ -2,6 +2,7 @@
 
 mod disk;
 mod limits;
+mod names;
 mod nodes;
 mod releases;
 mod stores;
@@ -13,9 +14,8 @@ use paxoskv::json::ordered::object;
 use paxoskv::{Seat, data_folder};
 use tokio::net::TcpListener;
 
-use super::ticket;
 use crate::cli::args::CheckArgs;
-use crate::cli::client::oneshot;
+use crate::cli::client::{addresses, oneshot};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output;
 use crate::cli::system::secret;
@@ -81,7 +81,7 @@ fn check_secret(file: Option<&Path>, weakness: Option<String>, listen: &str) -> 
     match (file, weakness) {
         (Some(file), Some(weakness)) => Err(format!("{} {weakness}", file.display())),
         (Some(file), None) => Ok(format!("no problems found with {}", file.display())),
-        (None, _) if ticket::is_loopback(listen) => {
+        (None, _) if addresses::is_loopback(listen) => {
             Ok("not set; a node on a loopback address needs none".to_owned())
         }
         (None, _) => Err(format!(

@@ -10,11 +10,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::{Finding, limits, releases, stores};
+use super::{Finding, limits, names, releases, stores};
 use crate::cli::args::ConnectionArgs;
-use crate::cli::client::deadline::TIMEOUT;
-use crate::cli::client::oneshot;
+use crate::cli::client::deadline::{Deadline, TIMEOUT};
 use crate::cli::client::unreachable::is_from_node;
+use crate::cli::client::{addresses, oneshot};
 use crate::cli::tools::ticket;
 
 /// How long a node may take to answer on a fast network.
@@ -29,13 +29,20 @@ const MAX_SKEW: Duration = Duration::from_secs(5);
 /// Checks the given or default addresses, then those that the members announce, and finally that every seat is
 /// reachable.
 pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) -> Vec<(String, Finding)> {
-    let given = oneshot::addresses(connection);
+    let given = addresses::find(connection, secret, Deadline::after(None)).await.all();
     let limit = time_limit(&given).await;
     let mut all = check_all(connection, secret, limit, &given, !connection.at.is_empty()).await;
     if all.is_empty() {
         let why =
             format!("no node answered at {}; start one, or give its address with --at", given.join(", "));
         return vec![("nodes".to_owned(), Err(why))];
+    }
+    let client = stores::Client { connection, secret, limit };
+    let of_names = names::check(&client, &given).await;
+    let is_split = of_names.iter().any(|(_, found)| found.is_err());
+    all.extend(of_names);
+    if is_split {
+        return all;
     }
     if let Some(why) = conflict(connection, secret, limit, &given, &all).await {
         all.push(("cluster".to_owned(), Err(why)));
@@ -66,7 +73,6 @@ pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) 
         )),
     };
     all.push(("seats".to_owned(), found));
-    let client = stores::Client { connection, secret, limit };
     all.extend(client.check(&given).await);
     all.extend(limits::check(&client, &given).await);
     all.push(releases::check(&client, &given).await);

@@ -55,11 +55,10 @@ pub(crate) async fn run(args: LockArgs) -> Result<i32, Failure> {
     let mut signals = signals::listen()
         .map_err(|e| Failure::error(format!("cannot install signal handlers for the command: {e}")))?;
     let deadline = Deadline::after(if tries_once(&args) { Some(attempt::CEILING) } else { args.timeout });
-    let addresses = oneshot::addresses(&args.connection);
     let connection = ConnectionArgs { session_grace: args.session_grace, ..args.connection.clone() };
-    let node = deadline.limit(oneshot::observer(&connection, &addresses)).await?;
+    let (node, addresses) = oneshot::connect(&connection, deadline).await?;
     let mut session = None;
-    let done = match hold(&node, &args, deadline, &mut signals, &mut session).await {
+    let done = match hold(&node, &addresses, &args, deadline, &mut signals, &mut session).await {
         Err(failure) if failure.exit == Exit::Unavailable => {
             Err(oneshot::explain(&node, failure, &addresses).await)
         }
@@ -85,6 +84,7 @@ pub(crate) async fn run(args: LockArgs) -> Result<i32, Failure> {
 /// With `--ttl`, stores the session in `session` for the caller to close.
 async fn hold(
     node: &NativeNode,
+    addresses: &[String],
     args: &LockArgs,
     deadline: Deadline,
     signals: &mut Signals,
@@ -96,13 +96,12 @@ async fn hold(
             "--timeout 0 takes only a free lock, so it cannot be combined with --steal",
         ));
     }
-    let addresses = oneshot::addresses(&args.connection);
     let guard = tokio::select! {
         guard = acquire(node.cluster(), args, deadline, session) => match guard? {
             Some(guard) => guard,
             None => return args.conflict_exit_code.map(i32::from).ok_or_else(|| not_free(args)),
         },
-        error = attempt::unavailable(node.cluster(), &addresses), if tries_once(args) => {
+        error = attempt::unavailable(node.cluster(), addresses), if tries_once(args) => {
             return Err(error.into());
         }
         refused = node.cluster().refused() => return Err(refused.into()),
