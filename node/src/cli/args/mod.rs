@@ -138,7 +138,7 @@ pub(crate) enum Command {
     Resize(OneShot<ResizeArgs>),
     /// Show each seat's release; with --finish, enable the features that the previous release lacks
     Upgrade(OneShot<UpgradeArgs>),
-    /// Write a consistent snapshot of all keys to a file
+    /// Write a consistent snapshot to a file, without keys that have a TTL or are attached to a session
     Backup(OneShot<BackupArgs>),
     /// Create a new cluster from a backup or from surviving data directories
     Restore(RestoreArgs),

@@ -90,6 +90,21 @@ fn a_backup_becomes_a_new_cluster_which_the_old_one_s_members_do_not_join() {
 }
 
 #[test]
+fn backup_warns_only_if_it_leaves_keys_out() {
+    let cluster = Cluster::up(&[]);
+    let file = cluster.folder().join("backup").display().to_string();
+    for command in
+        [&["put", "kept", "1"][..], &["set", "erased", "1"], &["erase", "erased"], &["backup", &file]]
+    {
+        cluster.run(1, command).done();
+    }
+    cluster.run(1, &["set", "banned", "1", "--ttl", "24h"]).done();
+    let printed = cluster.run(1, &["backup", &file]);
+    assert!(printed.status == Some(0) && printed.line().starts_with("1 key, "), "{printed:?}");
+    assert!(printed.err.concat().contains("leaves out the keys that have a TTL"), "{printed:?}");
+}
+
+#[test]
 fn a_second_restore_hands_out_higher_tokens_than_the_first() {
     let mut cluster = Cluster::up(&[]);
     let folder = cluster.folder().to_owned();

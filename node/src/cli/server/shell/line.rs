@@ -76,7 +76,7 @@ enum Commands {
     Resize(ResizeArgs),
     /// Show each seat's release; with --finish, enable the features that the previous release lacks
     Upgrade(UpgradeArgs),
-    /// Write a consistent snapshot of all keys to a file
+    /// Write a consistent snapshot to a file, without keys that have a TTL or are attached to a session
     Backup(BackupArgs),
     /// Leave the shell
     #[command(visible_alias = "quit")]
