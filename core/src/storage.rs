@@ -6,6 +6,7 @@
 
 use std::future::Future;
 
+use crate::codec::{Malformed, Reader, Wire, Writer};
 pub use crate::types::Capacity;
 use crate::types::Opening;
 
@@ -16,6 +17,18 @@ pub struct Record {
     pub key: Vec<u8>,
     /// The value. At most the largest [`max_frame`](crate::Settings::max_frame) that any seat has had, in bytes.
     pub value: Vec<u8>,
+}
+
+impl Wire for Record {
+    fn write(&self, w: &mut Writer) {
+        w.array(2);
+        w.bytes(&self.key);
+        w.bytes(&self.value);
+    }
+    fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
+        r.array_of(2)?;
+        Ok(Self { key: r.bytes()?.to_vec(), value: r.bytes()?.to_vec() })
+    }
 }
 
 /// The contents of a store at the time it is opened.

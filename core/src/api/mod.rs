@@ -382,7 +382,7 @@ impl Cluster {
         Keys::new(self.caller(), prefix)
     }
 
-    /// Streams a consistent snapshot of all keys in all buckets, with their values and fencing tokens.
+    /// Streams a consistent snapshot of all buckets, with values and fencing tokens, except keys with a TTL or a session.
     ///
     /// Writes pause for a few round trips, whatever the size of the store. A seat serves up to eight snapshots, and may
     /// discard one whose keys change much faster than they are read.

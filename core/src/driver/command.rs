@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 
-use crate::types::{CallId, Epoch, Error, Lease, SessionId, StoreId};
+use crate::types::{CallId, ClusterId, Epoch, Error, Lease, NodeView, SessionId, StoreId};
 use crate::wire::{Op, Outcome};
 
 /// A call's deadline, by the node's timer. It is computed when the call starts, and applies to all its steps.
@@ -72,6 +72,14 @@ pub(crate) enum Command {
     Addresses {
         store: StoreId,
         reply: oneshot::Sender<Vec<String>>,
+    },
+    View {
+        reply: oneshot::Sender<NodeView>,
+    },
+    /// Moves an observer to a recovered cluster.
+    MoveTo {
+        cluster: ClusterId,
+        done: oneshot::Sender<()>,
     },
     Leave {
         done: oneshot::Sender<()>,

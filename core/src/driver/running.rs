@@ -271,6 +271,13 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             Command::Problems(problems) => self.replica.set_problems(problems),
             Command::Spawn(task) => self.tasks.push(task),
             Command::Addresses { store, reply } => drop(reply.send(self.replica.addresses(store))),
+            Command::View { reply } => drop(reply.send(self.replica.view())),
+            Command::MoveTo { cluster, done } => {
+                self.handle(Input::Tick);
+                self.replica.move_to(cluster);
+                self.handle(Input::Tick);
+                done.send(()).ok();
+            }
             Command::Leave { done } => {
                 self.leaving.push(done);
                 self.is_leaving = true;

@@ -5,7 +5,8 @@
 //!
 //! 1. An instance that has seen all reports stops its node. Unless the store has a cluster, it agrees to the attempt.
 //! 2. Once all have agreed, each discards its store.
-//! 3. Once no old store is left, the first instances start nodes that may bootstrap.
+//! 3. Once no old store is left, the first instances start nodes that may bootstrap. If they are elastic, the very first
+//!    writes the store of a cluster of one instead, whose tokens start from the clock, and that cluster then grows.
 //!
 //! A restart changes an instance's nonce, and so begins a new attempt. So does abandoning an attempt, which therefore
 //! never comes back. An instance remembers the first seats of its attempts, and agrees to no other while one of them
@@ -16,10 +17,14 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 
-use super::discovery::{Answer, Everyone, Report};
-use super::running::{Instance, Stop, within};
+use super::discovery::{Answer, Everyone};
+use super::record::Founder;
+use super::report::{Report, Since};
+use super::running::{Instance, Stop};
 use super::timeouts::Timeouts;
-use super::{Host, Node};
+use super::{Host, Network, Node, reasons};
+use crate::replica::FirstStore;
+use crate::settings::millis;
 use crate::timer::Timer;
 use crate::types::{Error, Seat};
 
@@ -38,7 +43,7 @@ enum Progress {
     Creating,
 }
 
-impl<H: Host, C: Timer> Instance<H, C> {
+impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
     /// Returns once the cluster exists, and the record says so.
     pub(super) async fn find_cluster(&mut self) -> Result<(), Stop> {
         let (mut timeouts, mut rounds_together) = (Timeouts::default(), 0);
@@ -52,7 +57,7 @@ impl<H: Host, C: Timer> Instance<H, C> {
                 Progress::Creating => {
                     rounds_together = FAST_ROUNDS.min(rounds_together + 1);
                     let pause = if rounds_together < FAST_ROUNDS { FAST_INTERVAL } else { SLOW_INTERVAL };
-                    ("the first seats to create the cluster".into(), pause)
+                    (reasons::CREATION.into(), pause)
                 }
             };
             self.show(None, Some(waits_for));
@@ -62,6 +67,10 @@ impl<H: Host, C: Timer> Instance<H, C> {
                 Some(Error::Refused { .. } | Error::Removed { .. }) => {}
                 Some(error) => return Err(error.into()),
             }
+        }
+        if !self.report.has_cluster && self.report.attempt.contains(&self.report.nonce) && self.node.is_some()
+        {
+            self.details.since = Some(Since { unix_ms: millis(self.io.timer.unix()), is_creation: true });
         }
         self.update(|record| record.has_cluster = true).await?;
         self.report.has_cluster = true;
@@ -90,24 +99,31 @@ impl<H: Host, C: Timer> Instance<H, C> {
             return Ok(Progress::Exists);
         }
         if let Some(why) = failure {
-            return Ok(Progress::Blocked(format!("the addresses of its peers ({why})")));
+            return Ok(Progress::Blocked(reasons::addresses(&why)));
         }
         let answers = self.wait(self.ask_all(timeouts), Duration::MAX).await?.unwrap_or_default();
         if answers.iter().any(|answer| self.proves_cluster(answer)) {
             return Ok(Progress::Exists);
         }
+        let reports = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
+        let withdrawn = reports.filter(|its| its.says(|its| its.is_leaving) && !its.has_old_store);
+        let withdrawn: Vec<_> = withdrawn.map(|report| report.directory).collect();
+        let is_void =
+            |founders: &Vec<Founder>| matches!(&founders[..], [only] if withdrawn.contains(&only.directory));
+        self.update(|record| record.founders.retain(|founders| !is_void(founders))).await?;
         // Its node must not form a quorum with the stores of another attempt, even if some instance is missing.
         let is_newcomer = |report: &Report| !self.report.attempt.contains(&report.nonce);
         if self.node.is_some() && answers.iter().any(|(_, answer)| answer.as_ref().is_ok_and(is_newcomer)) {
             return Ok(if self.abandon_attempt().await { Progress::Exists } else { Progress::Creating });
         }
+        if !self.plan.may_create {
+            return Ok(Progress::Blocked(reasons::existing_cluster(&self.report.peers)));
+        }
         let founders = self.record.as_ref().map_or(&[][..], |record| &record.founders);
-        match Everyone::check(&self.report, founders, answers) {
+        match Everyone::check(&self.whole_report(), founders, answers) {
             Ok(everyone) => Ok(self.create(&everyone).await?),
             Err(waits_for) if self.record.is_some() => Ok(Progress::Blocked(waits_for)),
-            Err(waits_for) => Ok(Progress::Blocked(format!(
-                "{waits_for}; this instance can bind none of these addresses, so set `listen` if one leads to it"
-            ))),
+            Err(waits_for) => Ok(Progress::Blocked(format!("{waits_for}; {}", reasons::NO_ADDRESS))),
         }
     }
 
@@ -117,19 +133,17 @@ impl<H: Host, C: Timer> Instance<H, C> {
 
     /// Asks all peers, or as many as it takes to find the cluster.
     async fn ask_all(&self, timeouts: &mut Timeouts) -> Vec<Answer> {
-        let (limit, started) = (timeouts.next(), self.timer.now());
+        let (limit, started) = (timeouts.next(), self.io.timer.now());
         let mut asking = FuturesUnordered::new();
         for address in &self.report.peers {
             asking.push(async move {
-                let answer = within(&self.timer, self.host.ask(address), limit).await;
-                let answer = answer.unwrap_or_else(|| Err("no answer".into()));
-                (address.clone(), answer.and_then(|bytes| Report::decode(&bytes)))
+                (address.clone(), self.io.report_of(address, limit).await.map_err(|why| why.to_string()))
             });
         }
         let mut answers = Vec::new();
         while let Some(answer) = asking.next().await {
             if answer.1.is_ok() {
-                timeouts.answered_after(self.timer.now().saturating_sub(started));
+                timeouts.answered_after(self.io.timer.now().saturating_sub(started));
             }
             let is_enough = self.proves_cluster(&answer);
             answers.push(answer);
@@ -149,7 +163,8 @@ impl<H: Host, C: Timer> Instance<H, C> {
         let Some(place) = attempt.iter().position(|nonce| *nonce == self.report.nonce) else {
             return Ok(Progress::Creating);
         };
-        let founders = everyone.founders(self.plan.size);
+        let size = if self.plan.is_elastic { 1 } else { self.plan.size };
+        let founders = everyone.founders(size);
         if attempt != self.report.attempt {
             let add = |all: &mut Vec<_>| all.extend((!all.contains(&founders)).then_some(founders));
             self.update(|record| add(&mut record.founders)).await?;
@@ -157,14 +172,25 @@ impl<H: Host, C: Timer> Instance<H, C> {
             self.publish_report();
         } else if everyone.have_agreed() && self.node.is_none() {
             self.update(|record| record.founders = vec![founders]).await?;
-            let seat = Seat::all(self.plan.size).nth(place);
+            let seat = Seat::all(size).nth(place);
             if self.claim().is_some() {
                 self.discard_store().await?;
             } else if let Some(seat) = seat.filter(|_| !everyone.has_old_store()) {
-                self.start_node(seat, Some(self.plan.size)).await?;
+                self.start_founder(seat).await?;
             }
         }
         Ok(Progress::Creating)
+    }
+
+    async fn start_founder(&mut self, seat: Seat) -> Result<(), Error> {
+        if !self.plan.is_elastic {
+            return self.start_node(seat, Some(self.plan.size)).await;
+        }
+        // After a crash, the claim makes the instance open the store, and so find out whether it was written.
+        self.update(|record| record.claim = Some(seat)).await?;
+        let first = FirstStore::new(&self.report.cluster, &mut self.random, self.io.timer.unix(), None);
+        self.host.replace_store(first.records).await?;
+        self.start_node(seat, None).await
     }
 
     /// Stops the node, and returns whether its store belongs to a cluster.

@@ -1,44 +1,12 @@
-//! The reports that instances exchange, and whether they allow a new cluster.
+//! Whether the instances' reports allow a new cluster.
 
+use super::reasons;
 use super::record::{Founder, Id};
-use crate::codec::{Quoted, Reader, Wire, encode, wire_struct};
+use super::report::Report;
+use crate::codec::Quoted;
 use crate::types::quorum;
 
-/// An instance's answer to its peers.
-// See `docs/internals/formats.md#instances`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Report {
-    pub(super) cluster: String,
-    /// The number of seats that it would give a new cluster.
-    pub(super) size: u32,
-    /// Its peers' addresses, sorted.
-    pub(super) peers: Vec<String>,
-    pub(super) directory: Id,
-    /// Drawn at each start, and after each attempt that it has abandoned.
-    pub(super) nonce: Id,
-    /// The attempt that it has agreed to: the nonces of all instances, in the order of their addresses.
-    pub(super) attempt: Vec<Id>,
-    /// Whether it still has a store from an earlier attempt.
-    pub(super) has_old_store: bool,
-    pub(super) has_cluster: bool,
-}
-
-wire_struct!(Report { cluster, size, peers, directory, nonce, attempt, has_old_store, has_cluster });
-
 impl Report {
-    pub(super) fn encode(&self) -> Vec<u8> {
-        encode(self)
-    }
-
-    /// Later releases may append further items.
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self, String> {
-        Self::read(&mut Reader::new(bytes)).map_err(|_| "its answer is malformed".into())
-    }
-
-    pub(super) fn proves_cluster(&self, name: &str) -> bool {
-        self.has_cluster && self.cluster == name
-    }
-
     fn disagreement(&self, own: &Self) -> Option<String> {
         if self.cluster != own.cluster {
             Some(format!("it is in cluster {}", Quoted(&self.cluster)))
@@ -46,6 +14,12 @@ impl Report {
             Some(format!("its peers are {}", Quoted(&self.peers.join(","))))
         } else if self.size != own.size {
             Some(format!("its cluster size is {}, not {}", self.size, own.size))
+        } else if self.says(|its| its.is_elastic) != own.says(|own| own.is_elastic) {
+            Some("only one of the two is `elastic`".into())
+        } else if self.says(|its| its.is_leaving) {
+            Some("it is leaving".into())
+        } else if self.says(|its| !its.may_create) {
+            Some("it may not create a cluster".into())
         } else {
             self.peers.is_empty().then(|| "it has not found its peers".into())
         }
@@ -79,16 +53,13 @@ impl Everyone {
             }
         }
         if !missing.is_empty() {
-            return Err(missing.join(", "));
+            return Err(reasons::peers(&missing.join(", ")));
         }
         if everyone.0.len() < own.size as usize {
-            let (size, found) = (own.size, everyone.0.len());
-            return Err(format!("{size} instances, but the peers lead to {found}: {}", own.peers.join(",")));
+            return Err(reasons::more_instances(own.size, everyone.0.len(), &own.peers));
         }
         match earlier.iter().find_map(|founders| everyone.lacks(founders, &own.peers)) {
-            Some(what) => {
-                Err(format!("{what}; to create an empty cluster, delete this instance's data directory"))
-            }
+            Some(what) => Err(reasons::earlier_attempt(&what)),
             None => Ok(everyone),
         }
     }
@@ -135,6 +106,7 @@ impl Everyone {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::instance::report::Details;
 
     fn report(id: u8) -> Report {
         let peers = ["a", "b", "c"].map(String::from).into();
@@ -162,14 +134,21 @@ mod tests {
 
     #[test]
     fn names_who_is_missing_or_disagrees() {
+        let with = |details| Report { details: Some(details), ..report(3) };
         for (answer, expected) in [
             (Err("no answer".into()), "c (no answer)"),
             (Ok(Report { cluster: "shop".into(), ..report(3) }), "c (it is in cluster \"shop\")"),
             (Ok(Report { peers: vec!["c".into(), "d".into()], ..report(3) }), "c (its peers are \"c,d\")"),
             (Ok(Report { size: 1, ..report(3) }), "c (its cluster size is 1, not 3)"),
+            (
+                Ok(with(Details { is_elastic: true, ..Details::default() })),
+                "c (only one of the two is `elastic`)",
+            ),
+            (Ok(with(Details::default())), "c (it may not create a cluster)"),
             (Ok(report(2)), "3 instances, but the peers lead to 2: a,b,c"),
         ] {
-            assert_eq!(check(&[], answer), Err(expected.into()));
+            let reason = check(&[], answer).unwrap_err();
+            assert!(reason.starts_with(expected), "{reason}");
         }
     }
 
@@ -185,10 +164,5 @@ mod tests {
         assert!(check(&[[("a", 1), ("b", 2), ("moved", 3)]], Ok(report(3))).is_ok());
         let waits_for = check(&[[("a", 1), ("b", 2), ("gone", 9)]], Ok(report(3))).unwrap_err();
         assert!(waits_for.starts_with("gone, which began"), "{waits_for}");
-    }
-
-    #[test]
-    fn ignores_items_of_later_releases() {
-        assert_eq!(Report::decode(&[report(1).encode(), vec![0x80]].concat()), Ok(report(1)));
     }
 }

@@ -1,4 +1,4 @@
-//! Running the node with the store in an existing cluster, and handing its seat over.
+//! Running the node with the store in an existing cluster.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -9,25 +9,25 @@ use futures::StreamExt;
 use futures::future::{Either, select};
 use tracing::info;
 
-use super::running::{Instance, Stop, current_status, within};
-use super::seating::{MIN_SIZE_TO_REPLACE, Role, Seating, Step, has_caught_up, missing_seats};
+use super::report::{Since, StoreSummary};
+use super::requests::{Reply, Request};
+use super::running::{Instance, Stop, current_status};
+use super::seating::{Change, Role, Scene, Seating, Step, has_caught_up, missing_seats, size_for};
+use super::survey::Survey;
 use super::timeouts::Timeouts;
-use super::{Host, Node};
+use super::{Host, Network, Node, reasons};
 use crate::api::Cluster;
+use crate::settings::millis;
 use crate::timer::Timer;
-use crate::types::{Error, NextRoster, Seat, SeatState, SeatStatus, Status};
+use crate::types::{Epoch, Error, NodeView, Seat, SeatState, SeatStatus, Status, StoreId};
 
-/// How long a leaving instance tries to hand its seat over. A request in flight is awaited beyond that.
-pub const HANDOVER_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// How long it first waits, so that spares that were stopped at the same moment are gone.
-const HANDOVER_DELAY: Duration = Duration::from_millis(250);
-
-/// How often the timers are checked if the status does not change.
+/// How often the timers are checked if the status does not change, and how often the peers are asked for reports.
 const TICK: Duration = Duration::from_millis(250);
+const SURVEY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The same for an instance that is ready, in a cluster whose seats are all up.
 const IDLE_TICK: Duration = Duration::from_secs(5);
+const IDLE_SURVEY_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The least time between two lookups of the peers.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
@@ -35,7 +35,13 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
 /// The same for an instance without an address. It may be the successor of a process that has just freed one.
 const BIND_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The time limit of a request to the seats. It is repeated, and a change that was accepted is finished anyway.
+/// How long lookups may fail before that is logged.
+const LOOKUP_WARNING_AFTER: Duration = Duration::from_secs(30);
+
+/// How long a new store waits for its observer to learn the cluster's size. The seats may only be able to dial it.
+const SIZE_WAIT: Duration = Duration::from_secs(2);
+
+/// The time limit of a request to the seats or a peer. It is repeated, and an accepted change is finished anyway.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The pause before a refused spare starts again.
@@ -48,47 +54,46 @@ struct Run {
     has_caught_up: bool,
 }
 
-impl<H: Host, C: Timer> Instance<H, C> {
-    /// Runs as a seat, a spare or only an observer, until the instance stops.
+impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
+    /// Runs as a seat, a spare or only an observer, until something stops it.
     pub(super) async fn take_part(&mut self) -> Stop {
         let Err(stop) = self.keep_running().await;
         stop
     }
 
     async fn keep_running(&mut self) -> Result<Infallible, Stop> {
-        let (mut run, mut lookup_due, mut has_warned) = (None, Duration::ZERO, false);
-        let mut timeouts = Timeouts::default();
+        let (mut run, mut lookup_due, mut timeouts) = (None, Duration::ZERO, Timeouts::default());
+        let size_due = self.io.timer.now() + SIZE_WAIT;
         loop {
-            if self.timer.now() >= lookup_due {
+            if self.io.timer.now() >= lookup_due {
                 self.look_around(&mut timeouts).await?;
-                lookup_due =
-                    self.timer.now() + if self.record.is_some() { LOOKUP_INTERVAL } else { BIND_INTERVAL };
+                let interval = if self.record.is_some() { LOOKUP_INTERVAL } else { BIND_INTERVAL };
+                lookup_due = self.io.timer.now() + interval;
+            }
+            let survey = self.survey();
+            if let Some(reason) = self.check_peers(&survey).await? {
+                self.change_survey(|survey| survey.set_interval(SURVEY_INTERVAL));
+                self.show(None, Some(reason));
+                self.wait(pending::<()>(), TICK).await?;
+                continue;
             }
             if self.node.is_none() {
                 run = None;
-                self.start_store().await?;
+                self.start_store(self.io.timer.now() >= size_due).await?;
             }
             let informed = self.node.as_ref().unwrap_or(&self.client).cluster().clone();
-            let (published, status) = (current_status(&informed), self.status().await);
-            let store = self.node.as_ref().and_then(|node| node.cluster().store());
-            let mut is_settled = false;
-            if let Some(status) = status.as_ref().filter(|_| informed.id().is_some()) {
-                let run = store.map(|store| {
-                    run.get_or_insert_with(|| Run { seating: Seating::new(store), has_caught_up: false })
-                });
-                is_settled = self.review(run, status).await? && status.up() == status.cluster_size as usize;
-                has_warned = has_warned || self.warn_if_small(status);
-            } else {
-                self.show(None, Some(format!("a link to a seat, by way of {}", self.report.peers.join(","))));
-            }
-            if store.is_some() && self.node.is_none() {
+            let (published, had_node) = (current_status(&informed), self.node.is_some());
+            let is_settled = self.review(&informed, &mut run, &survey).await?;
+            if had_node && self.node.is_none() {
                 continue;
             }
-            let limit = if is_settled { IDLE_TICK } else { TICK };
+            let (limit, interval) =
+                if is_settled { (IDLE_TICK, IDLE_SURVEY_INTERVAL) } else { (TICK, SURVEY_INTERVAL) };
+            self.change_survey(|survey| survey.set_interval(interval));
             if let Some(Some(error)) =
                 self.wait(self.next_event(&informed, published.as_ref()), limit).await?
             {
-                self.recover(error).await?;
+                self.handle_end(error).await?;
             }
         }
     }
@@ -97,35 +102,50 @@ impl<H: Host, C: Timer> Instance<H, C> {
     async fn look_around(&mut self, timeouts: &mut Timeouts) -> Result<(), Stop> {
         self.open().await?;
         let limit = if self.report.peers.is_empty() { Duration::MAX } else { timeouts.next() };
-        let started = self.timer.now();
+        let started = self.io.timer.now();
         if self.resolve(limit).await?.is_none() {
-            timeouts.answered_after(self.timer.now().saturating_sub(started));
+            timeouts.answered_after(self.io.timer.now().saturating_sub(started));
         }
+        // This also tells the observer that it is part of an instance.
+        self.client.cluster().view().await;
         self.node.iter().chain([&self.client]).for_each(|node| node.dial(&self.report.peers));
         Ok(())
     }
 
-    /// Starts the node, if the instance has a directory. A new store waits for the first seat beyond the cluster's.
-    async fn start_store(&mut self) -> Result<(), Error> {
-        let client = self.client.cluster();
-        let size = client.id().and_then(|_| current_status(client)).map(|status| status.cluster_size);
-        let spare = size.and_then(|size| Seat::new(size.min(u32::from(Seat::MAX) - 1) as u8 + 1));
-        match self.claim().or(spare).filter(|_| self.record.is_some()) {
-            Some(seat) => self.start_node(seat, None).await,
-            None => Ok(()),
-        }
+    /// Dials the instances that are not listed, too. A new node would not know of them until it has a link.
+    pub(super) fn dial_all(&self) {
+        let addresses = self.survey().targets();
+        self.node.iter().chain([&self.client]).for_each(|node| node.dial(&addresses));
     }
 
-    /// The node's own view, or else the observer's. A node does not publish how far others have caught up.
-    async fn status(&self) -> Option<Status> {
-        match &self.node {
-            Some(node) => node.cluster().status().timeout(REQUEST_TIMEOUT).await.ok(),
-            None => current_status(self.client.cluster()),
+    /// Starts the node, if the instance has a directory. If it `is_overdue`, a new store waits for the last seat.
+    pub(super) async fn start_store(&mut self, is_overdue: bool) -> Result<(), Error> {
+        let seat = self.claim().or(self.spare_seat()).or(Seat::new(Seat::MAX).filter(|_| is_overdue));
+        if let Some(seat) = seat.filter(|_| self.record.is_some()) {
+            self.start_node(seat, None).await?;
+            if self.grows() {
+                self.dial_all();
+            }
         }
+        Ok(())
+    }
+
+    /// Whether the cluster is one that starts with a single seat, and grows by itself.
+    fn grows(&self) -> bool {
+        self.plan.is_elastic || self.details.recovered.is_some()
+    }
+
+    /// The first seat beyond the cluster's, and beyond those that it may get by itself: the seats refuse a spare that
+    /// claims another store's seat.
+    fn spare_seat(&self) -> Option<Seat> {
+        let client = self.client.cluster();
+        let status = client.id().and_then(|_| current_status(client)).filter(|status| status.up() > 0)?;
+        let size = status.cluster_size.max(if self.grows() { self.plan.wanted_size.into() } else { 0 });
+        Seat::new(size.min(u32::from(Seat::MAX) - 1) as u8 + 1)
     }
 
     /// Resolves when the published status differs from `known`, or to the reason why the node has ended.
-    async fn next_event(&self, informed: &Cluster, known: Option<&Status>) -> Option<Error> {
+    pub(super) async fn next_event(&self, informed: &Cluster, known: Option<&Status>) -> Option<Error> {
         let changed = async {
             let mut statuses = informed.statuses();
             while let Some(status) = statuses.next().await {
@@ -141,72 +161,217 @@ impl<H: Host, C: Timer> Instance<H, C> {
         }
     }
 
-    /// Publishes the state, and takes the next step. Returns whether the instance is ready.
-    async fn review(&mut self, run: Option<&mut Run>, status: &Status) -> Result<bool, Stop> {
-        let Some(run) = run else {
-            let waits_for =
-                missing_seats(status).or_else(|| self.record.as_ref().map(|_| "its store".into()));
-            let is_ready = waits_for.is_none();
-            self.show(None, waits_for);
-            return Ok(is_ready);
+    /// Updates the record, the report and the survey from the view of the node, or else the observer.
+    pub(super) async fn record_view(&mut self, view: &NodeView) -> Result<(), Error> {
+        let (status, client) = (&view.status, self.client.cluster());
+        let node = self.node.as_ref().map(|node| node.cluster().clone());
+        let (store, id) = node.map_or((None, None), |node| (node.store(), node.id()));
+        let role = store.map_or(Role::Outside, |store| Role::of(store, status));
+        let holders = status.seats.iter().filter(|seat| seat.state != SeatState::Waiting);
+        let holders = holders.filter_map(|seat| seat.store).collect();
+        let (has_copy, epoch, size) = (view.has_copy, status.epoch, status.cluster_size);
+        self.details.store =
+            store.map(|store| StoreSummary { id: store, cluster: id, has_copy, epoch, size, holders });
+        self.details.cluster = id.or(client.id()).or(self.details.cluster);
+        self.details.has_quorum = match role {
+            Role::Holder(_) => status.quorum,
+            _ => current_status(client).is_some_and(|status| status.quorum),
         };
-        let role = Role::of(run.seating.store, status);
-        let mut step = run.seating.next(self.timer.now(), status, self.plan.replace_after);
-        if role == Role::Spare && (!run.has_caught_up || step != Step::Wait) {
-            // A new spare passes through old rosters, and only a seat knows how far it has caught up.
-            let asking = self.client.cluster().status().timeout(REQUEST_TIMEOUT).into_future();
-            let at_seat = self.wait(asking, Duration::MAX).await?.and_then(Result::ok);
-            let at_seat = at_seat.filter(|at_seat| at_seat.epoch == status.epoch);
-            run.has_caught_up |=
-                at_seat.as_ref().is_some_and(|at_seat| has_caught_up(run.seating.store, at_seat));
-            let is_empty = |at_seat: Status| at_seat.seats.iter().any(|seat| seat.store.is_none());
-            step = if at_seat.is_some_and(is_empty) { step } else { Step::Wait };
+        if self.details.cluster.is_some() {
+            self.details
+                .since
+                .get_or_insert(Since { unix_ms: millis(self.io.timer.unix()), is_creation: false });
         }
-        let (seat, has_caught_up) = match role {
-            Role::Holder(seat) => (Some(seat), status.seats.iter().any(|seat| seat.state == SeatState::Own)),
-            role => (None, role == Role::Spare && run.has_caught_up),
+        if id.is_some() {
+            self.change_survey(|survey| survey.set_announced(self.io.timer.now(), &view.addresses));
+        }
+        if has_copy && id.is_some() && id == client.id() && self.details.kept.is_some() {
+            self.drop_kept();
+        }
+        let is_seated = matches!(role, Role::Holder(_) | Role::Moved);
+        let sole_seat_of = id.filter(|_| is_seated && size == 1 && self.grows());
+        let is_complete = size >= self.plan.wanted_size.into();
+        self.update(|record| {
+            if id.is_some() {
+                (record.is_seated, record.lineage.sole_seat_of) = (is_seated, sole_seat_of);
+                record.lineage.is_growing &= !is_complete;
+            }
+        })
+        .await
+    }
+
+    /// Publishes the state, and takes the next step. Returns whether nothing is about to change.
+    async fn review(
+        &mut self,
+        informed: &Cluster,
+        run: &mut Option<Run>,
+        survey: &Survey,
+    ) -> Result<bool, Stop> {
+        let view = informed.view().await;
+        if let Some(view) = &view {
+            self.record_view(view).await?;
+        }
+        let Some(view) = view.filter(|_| informed.id().is_some()) else {
+            self.show(None, Some(self.link_reason()));
+            return Ok(false);
         };
-        let waits_for = missing_seats(status).or_else(|| match role {
-            Role::Holder(_) if has_caught_up && !status.quorum => Some("a quorum that can vote".into()),
-            _ => (!has_caught_up).then(|| "its store to catch up".into()),
+        let status = &view.status;
+        let (mut role, mut step, mut has_caught_up) = (Role::Outside, Step::Wait, self.record.is_none());
+        let mut run = self.node.as_ref().and_then(|node| node.cluster().store()).map(|store| {
+            run.get_or_insert_with(|| Run { seating: Seating::new(store), has_caught_up: false })
         });
+        if let Some(run) = &mut run {
+            role = Role::of(run.seating.store, status);
+            step = self.decide(run, &view, survey).await?;
+            has_caught_up = match role {
+                Role::Holder(_) => status.seats.iter().any(|seat| seat.state == SeatState::Own),
+                role => role == Role::Spare && run.has_caught_up,
+            };
+        }
+        let seat = if let Role::Holder(seat) = role { Some(seat) } else { None };
+        let precedence = self.precedence(survey);
+        self.yields = precedence.is_some();
+        let waits_for = precedence.or_else(|| self.obstacle(status, seat, has_caught_up, survey));
         let is_ready = waits_for.is_none();
-        self.update(|record| record.is_seated = matches!(role, Role::Holder(_) | Role::Moved)).await?;
         // Without a quorum, the roster may be one from before this store was replaced.
         self.has_joined |= self.was_seated && seat.is_some() && status.quorum;
         self.show(seat, waits_for);
-        self.take_step(step, status).await?;
-        Ok(is_ready)
+        self.review_warnings(status, is_ready, survey);
+        let is_settled = is_ready && status.up() == status.cluster_size as usize && step == Step::Wait;
+        if let Some(run) = run {
+            self.take_step(step, status, &mut run.seating).await?;
+        }
+        // A node does not publish how far its spares have caught up.
+        let is_copying = seat.is_some() && self.can_grow(status, status.seats.len());
+        Ok(is_settled && !is_copying)
     }
 
-    async fn take_step(&mut self, step: Step, status: &Status) -> Result<(), Error> {
-        match (step, &self.node) {
-            (Step::Wait, _) | (_, None) => {}
-            (Step::Restart, _) => {
+    async fn decide(&mut self, run: &mut Run, view: &NodeView, survey: &Survey) -> Result<Step, Stop> {
+        let scene = Scene { now: self.io.timer.now(), view, survey, configured: &self.details.configured };
+        let step = run.seating.next(scene, self.plan.replace_after);
+        match Role::of(run.seating.store, &view.status) {
+            Role::Holder(_) if step == Step::Wait && (self.plan.is_elastic || self.lineage().is_growing) => {
+                Ok(run.seating.grow(scene, self.plan.wanted_size).unwrap_or(step))
+            }
+            Role::Spare if !run.has_caught_up || step != Step::Wait => {
+                if let Some(seat) = self.spare_seat().filter(|seat| seat.get() < Seat::MAX)
+                    && self.claim() == Seat::new(Seat::MAX)
+                {
+                    return Ok(Step::Claim(seat));
+                }
+                // A new spare passes through old rosters, and only a seat knows how far it has caught up.
+                let asking = self.client.cluster().status().timeout(REQUEST_TIMEOUT).into_future();
+                let at_seat = self.wait(asking, Duration::MAX).await?.and_then(Result::ok);
+                let at_seat = at_seat.filter(|at_seat| at_seat.epoch == view.status.epoch);
+                run.has_caught_up |= at_seat.as_ref().is_some_and(|at| has_caught_up(run.seating.store, at));
+                let is_empty = |at_seat: Status| at_seat.seats.iter().any(|seat| seat.store.is_none());
+                Ok(if at_seat.is_some_and(is_empty) { step } else { Step::Wait })
+            }
+            _ => Ok(step),
+        }
+    }
+
+    /// What keeps the instance from being ready.
+    fn obstacle(
+        &self,
+        status: &Status,
+        seat: Option<Seat>,
+        has_caught_up: bool,
+        survey: &Survey,
+    ) -> Option<String> {
+        let instances = self.details.cluster.map_or(0, |cluster| survey.staying(cluster));
+        let is_observer_ready = current_status(self.client.cluster()).is_some_and(|status| status.quorum);
+        Some(match missing_seats(status) {
+            Some(_) if status.up() == 0 => self.link_reason(),
+            Some(missing) => reasons::seats(&missing, status, self.plan.replace_after),
+            None if !self.details.has_quorum && (seat.is_none() || has_caught_up) => reasons::votes(),
+            None if !has_caught_up => reasons::STORE.into(),
+            None if !is_observer_ready => reasons::OBSERVER.into(),
+            None if self.can_grow(status, usize::MAX) && !survey.has_asked_listed() => {
+                reasons::REPORTS.into()
+            }
+            None if self.can_grow(status, instances) => reasons::GROWTH.into(),
+            None => return None,
+        })
+    }
+
+    /// Whether the cluster gets more seats by itself, if it has this many instances.
+    fn can_grow(&self, status: &Status, instances: usize) -> bool {
+        let is_recovering = self.details.recovered.is_some() && status.epoch <= Epoch(1);
+        (self.plan.is_elastic || is_recovering || self.lineage().is_growing)
+            && size_for(instances, self.plan.wanted_size) > status.cluster_size as usize
+    }
+
+    fn link_reason(&self) -> String {
+        reasons::link(&self.report.peers, self.lookup_failure.as_ref().map(|(why, _)| why.as_str()))
+    }
+
+    fn review_warnings(&mut self, status: &Status, is_ready: bool, survey: &Survey) {
+        let mut warnings = reasons::strangers(&self.details, survey);
+        let grows = self.can_grow(status, usize::MAX);
+        // A single address is for development.
+        let is_alone = self.plan.size == 1 && status.seats.len() == 1;
+        if is_ready && !is_alone {
+            warnings.extend(reasons::small_cluster(status, grows));
+        }
+        warnings.extend(reasons::crowded_host(status, survey));
+        let is_overdue = |(_, since): &&(_, Duration)| self.io.timer.now() >= *since + LOOKUP_WARNING_AFTER;
+        warnings.extend(self.lookup_failure.as_ref().filter(is_overdue).map(|(why, _)| reasons::lookup(why)));
+        self.warn_of(warnings);
+    }
+
+    pub(super) async fn take_step(
+        &mut self,
+        step: Step,
+        status: &Status,
+        seating: &mut Seating,
+    ) -> Result<(), Error> {
+        match step {
+            Step::Wait => {}
+            Step::Restart => {
                 info!("this instance was given a seat");
                 self.stop_node().await;
             }
-            (Step::Claim(seat), _) => {
-                info!("this instance claims {seat}, which is empty");
+            Step::Claim(seat) => {
+                info!("this instance claims {seat}");
                 self.stop_node().await;
                 self.update(|record| record.claim = Some(seat)).await?;
             }
-            (Step::Replace { removed, heir }, Some(node)) => {
-                info!("replacing store {removed} with the spare {heir}");
-                let next = NextRoster::exchanged(status, removed, heir);
-                node.cluster().propose_roster(status.epoch, &next, REQUEST_TIMEOUT).await.ok();
+            Step::Propose(change) => {
+                let needs_consent = self.plan.is_elastic || matches!(change, Change::Grow(_));
+                for heir in change.heirs().iter().filter(|_| needs_consent) {
+                    if !self.reserve(*heir, status.epoch).await {
+                        seating.pass_over(self.io.timer.now(), *heir);
+                        return Ok(());
+                    }
+                }
+                if let Some((node, next)) = self.node.as_ref().zip(change.roster(status)) {
+                    info!(?change, "proposing a roster");
+                    let proposing = node.cluster().propose_roster(status.epoch, &next, REQUEST_TIMEOUT);
+                    proposing.await.ok();
+                }
             }
         }
         Ok(())
     }
 
+    /// Returns whether the store's instance stays until this epoch is over. Otherwise the store could be seated after it
+    /// has gone. An instance of release 0.1.1 is not asked, because it keeps its directory.
+    async fn reserve(&self, store: StoreId, epoch: Epoch) -> bool {
+        let survey = self.survey();
+        let Some((address, report)) = survey.instance_of(store) else { return false };
+        let request = Request::Reserve { store, epoch };
+        report.details.is_none()
+            || matches!(self.io.request(address, &request, REQUEST_TIMEOUT).await, Ok(Reply::Done {}))
+    }
+
     /// Prepares a restart after a refusal, with a new store if the cluster has no use for this one.
-    async fn recover(&mut self, error: Error) -> Result<(), Stop> {
+    async fn handle_end(&mut self, error: Error) -> Result<(), Stop> {
         let is_copied = self.node.as_ref().is_some_and(|node| node.cluster().counters().is_copied);
         if is_copied || !matches!(error, Error::Removed { .. } | Error::Refused { .. }) {
             return Err(error.into());
         }
-        self.show(None, Some("its store to catch up".into()));
+        self.show(None, Some(reasons::STORE.into()));
         self.stop_node().await;
         // A refusal may also come from a misconfigured peer, and this store may have been given a seat meanwhile.
         let is_taken = |seat: &SeatStatus| Some(seat.seat) == self.claim() && seat.is_up();
@@ -216,54 +381,8 @@ impl<H: Host, C: Timer> Instance<H, C> {
             self.discard_store().await?;
         } else {
             self.host.warn(&format!("this instance's store was {error}"));
+            self.show(None, Some(reasons::refused(&error.to_string())));
             self.wait(pending::<()>(), REFUSAL_PAUSE).await?;
-        }
-        Ok(())
-    }
-
-    /// Returns whether it has warned that spares cannot replace a seat.
-    fn warn_if_small(&self, status: &Status) -> bool {
-        let has_spare = status.seats.iter().any(|seat| seat.state == SeatState::Waiting);
-        let is_small = status.cluster_size < MIN_SIZE_TO_REPLACE && (status.cluster_size > 1 || has_spare);
-        if is_small {
-            self.host.warn(&format!(
-                "a cluster of {} cannot lose or replace a seat: start three instances, and run `paxoskv resize 3`",
-                status.cluster_size
-            ));
-        }
-        is_small
-    }
-
-    /// Gives this instance's seat to a spare, if one has caught up. Otherwise the store keeps the seat.
-    pub(super) async fn hand_over(&mut self) -> Result<(), Error> {
-        let Some(store) = self.node.as_ref().and_then(|node| node.cluster().store()) else { return Ok(()) };
-        let (mut seating, started) = (Seating::new(store), self.timer.now());
-        let mut has_replaced = false;
-        while let Some(node) = self.node.as_ref().map(|node| node.cluster().clone()) {
-            let published = current_status(&node);
-            let (now, Some(status)) = (self.timer.now(), self.status().await) else { break };
-            let Some(step) = seating.next_to_leave(now, &status, has_replaced) else { break };
-            if now >= started + HANDOVER_TIMEOUT {
-                self.host.warn("timed out handing this instance's seat over: keep its data directory");
-                break;
-            }
-            if now >= started + HANDOVER_DELAY || step == Step::Restart {
-                has_replaced |= matches!(step, Step::Replace { .. });
-                self.take_step(step, &status).await?;
-            }
-            if self.node.is_none() {
-                self.start_store().await?;
-                // The node needs its links before it can see a spare.
-                within(&self.timer, pending::<()>(), LOOKUP_INTERVAL).await;
-            } else if let Some(Some(error)) =
-                within(&self.timer, self.next_event(&node, published.as_ref()), TICK).await
-            {
-                self.stop_node().await;
-                return match error {
-                    Error::Removed { .. } => self.discard_store().await,
-                    _ => Ok(()),
-                };
-            }
         }
         Ok(())
     }

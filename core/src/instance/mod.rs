@@ -2,48 +2,77 @@
 //!
 //! A node cannot change its seat while it runs. So an instance has two: the application calls an observer, which keeps
 //! its sessions, and a second node holds the store and restarts as needed. [`run`] makes the decisions, and a [`Host`]
-//! does the I/O. This is not a stable API.
+//! and a [`Network`] do the I/O. This is not a stable API.
 //!
 //! | Module | Contents |
 //! |---|---|
 //! | `record` | What an instance keeps beside its store |
-//! | `discovery` | The reports that instances exchange, and whether they allow a new cluster |
-//! | `creation` | Waiting for a cluster, and creating it |
-//! | `seating` | Which store should take which seat, and when an instance is ready |
-//! | `membership` | Running the node with the store, and handing its seat over |
-//! | `running` | The state that those steps share |
+//! | `report` | What it tells its peers |
+//! | `requests` | What it asks of them |
+//! | `responder` | Answering them, and the state that the instance's tasks share |
+//! | `survey`, `surveying` | The peers' latest reports, and the task that fetches them |
+//! | `discovery`, `creation` | Whether the reports allow a new cluster, and creating it |
+//! | `seating`, `departure` | Which store should take which seat, while the instance stays and when it leaves |
+//! | `membership`, `leaving` | Running the node with the store, and handing its seat over |
+//! | `recovery` | Replacing a cluster that has lost its quorum |
+//! | `reasons` | Why an instance waits, and its warnings |
+//! | `running` | The state of the main task |
 //! | `timeouts` | The time limits of repeated requests |
 // See `docs/internals/protocol.md#instances`.
 
 mod creation;
+mod departure;
 mod discovery;
+mod leaving;
 mod membership;
+mod reasons;
 mod record;
+mod recovery;
+mod report;
+mod requests;
+mod responder;
 mod running;
 mod seating;
+mod survey;
+mod surveying;
 mod timeouts;
 
 use std::future::Future;
+use std::pin::pin;
 use std::time::Duration;
 
-pub use membership::HANDOVER_TIMEOUT;
+use futures::future::{Either, select};
+pub use leaving::HANDOVER_TIMEOUT;
 pub use record::Record;
+pub use requests::{RecoveryPlan, plan_recovery_at, recover_at};
+use responder::Io;
+pub use responder::Responder;
 use running::{Instance, Stop};
 
 use crate::api::Cluster;
+use crate::random::Random;
+use crate::storage;
 use crate::timer::Timer;
 use crate::types::{Error, Seat};
 
 /// The most addresses that an instance asks.
 pub const MAX_PEERS: usize = 256;
 
-/// The settings that all instances share, besides their peers.
+/// The settings that all instances share.
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// The number of seats of a new cluster. It needs at least this many instances.
     pub size: u8,
+    /// The number of seats to which an elastic or recovered cluster grows. A short list of peers does not limit it.
+    pub wanted_size: u8,
     /// How long a seat may be absent before a spare replaces it.
     pub replace_after: Duration,
+    /// Whether the directories end with their instances, so that the cluster has to shrink and grow with them.
+    pub is_elastic: bool,
+    /// Whether it takes part in creating a cluster.
+    pub may_create: bool,
+    /// The peers as they are configured, with a DNS name unresolved.
+    pub peers: Vec<String>,
 }
 
 /// What an instance shows to its application.
@@ -54,9 +83,9 @@ pub struct State {
     /// Whether it has caught up, and the cluster can lose another instance.
     pub is_ready: bool,
     /// Whether it has been ready, or is back in its seat. From then on, a readiness probe needs only a quorum, so that
-    /// one failure does not make every instance unready.
+    /// one failure does not make every instance unready. It is false while another cluster takes precedence.
     pub has_joined: bool,
-    /// What it has been waiting for, once that has taken a while.
+    /// What it waits for, and what to do about that.
     pub waits_for: Option<String>,
 }
 
@@ -75,7 +104,7 @@ pub trait Node {
     fn stop(&self) -> impl Future<Output = ()>;
 }
 
-/// An instance's network and disk.
+/// An instance's listener, disk and log.
 pub trait Host {
     /// The nodes that it starts.
     type Node: Node;
@@ -90,18 +119,14 @@ pub trait Host {
     /// Moves the store aside, if there is one. No node is running on it.
     fn discard_store(&mut self) -> impl Future<Output = Result<(), Error>>;
 
+    /// Returns the store's records, or none if there is no store. No node is running on it.
+    fn read_store(&mut self) -> impl Future<Output = Result<Vec<storage::Record>, Error>>;
+
+    /// Replaces the store by one with these records, atomically and durably. No node is running on it.
+    fn replace_store(&mut self, records: Vec<storage::Record>) -> impl Future<Output = Result<(), Error>>;
+
     /// Starts a node on the store, and waits until it has loaded it. Only with a `size` may it bootstrap a cluster.
     fn start(&mut self, seat: Seat, size: Option<u8>) -> impl Future<Output = Result<Self::Node, Error>>;
-
-    /// Returns the peers' addresses, as `host:port` or URLs, or else the reason why there are none.
-    fn resolve(&self) -> impl Future<Output = Result<Vec<String>, String>>;
-
-    /// Fetches a peer's report over an authenticated connection, or returns why that failed. It is cancelled when it
-    /// takes too long.
-    fn ask(&self, address: &str) -> impl Future<Output = Result<Vec<u8>, String>>;
-
-    /// Sets the report that peers get from now on.
-    fn answer_with(&self, report: Vec<u8>);
 
     /// Publishes a change of the state.
     fn show(&self, state: &State);
@@ -110,29 +135,62 @@ pub trait Host {
     fn warn(&self, text: &str);
 }
 
-/// Runs an instance until `client`, its observer, has left. A seat is then handed over if a spare is ready for it.
+/// An instance's way to its peers. Calls are concurrent, and are cancelled when they take too long.
+pub trait Network {
+    /// Returns the peers' addresses, or else the reason why there are none.
+    fn resolve(&self) -> impl Future<Output = Result<Vec<String>, String>>;
+
+    /// Opens an authenticated connection to a peer's [`Responder`], and returns its first frame: the report. With a
+    /// `request`, it then sends that, and returns the second frame instead.
+    ///
+    /// `address` is a peer's, or one that a node has announced. The error is the reason for the failure.
+    fn ask(&self, address: &str, request: Option<Vec<u8>>) -> impl Future<Output = Result<Vec<u8>, String>>;
+}
+
+/// Runs an instance until `client`, its observer, has left. Its seat is then handed over if that is possible.
 ///
 /// The observer must not have dialled yet. `entropy` must differ on every start.
 ///
 /// # Errors
-/// The host or the store has failed, or the store is a copy. The node with the store has stopped in any case.
-pub async fn run<H: Host, C: Timer>(
+/// The host or the store has failed, the store is a copy or belongs to another cluster than its peers', or an elastic
+/// instance could not hand its seat over. The node with the store has stopped in any case.
+pub async fn run<H: Host, N: Network, C: Timer>(
     host: H,
+    network: N,
+    responder: Responder,
     client: H::Node,
     timer: C,
     plan: Plan,
     entropy: [u8; 32],
 ) -> Result<(), Error> {
-    let mut instance = Instance::new(host, client, timer, plan, entropy);
-    let stop = match instance.find_cluster().await {
-        Ok(()) => instance.take_part().await,
-        Err(stop) => stop,
-    };
-    let result = match stop {
-        Stop::Leaving => instance.hand_over().await,
-        Stop::Failed(error) => Err(error),
-    };
-    instance.stop_node().await;
-    instance.host.show(&State::default());
-    result
+    let io = Io { network, timer, responder };
+    let surveying = io.survey();
+    let coordinating = io.coordinate(Random::new(entropy, 1), client.cluster().session_grace());
+    let mut instance = Instance::new(host, client, &io, plan, Random::new(entropy, 0));
+    let living = Box::pin(async {
+        let result = instance.live().await;
+        instance.stop_node().await;
+        instance.host.show(&State::default());
+        result
+    });
+    match select(living, select(pin!(surveying), Box::pin(coordinating))).await {
+        Either::Left((result, _)) => result,
+        Either::Right((never, _)) => match never.factor_first().0 {},
+    }
+}
+
+impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
+    async fn live(&mut self) -> Result<(), Error> {
+        loop {
+            let stop = match self.find_cluster().await {
+                Ok(()) => self.take_part().await,
+                Err(stop) => stop,
+            };
+            match stop {
+                Stop::Ordered(order, reply) => drop(reply.send(self.obey(order).await?)),
+                Stop::Leaving => return self.hand_over().await,
+                Stop::Failed(error) => return Err(error),
+            }
+        }
+    }
 }

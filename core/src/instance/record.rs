@@ -1,12 +1,13 @@
 //! What an instance keeps beside its store.
 // See `docs/internals/formats.md#instances`.
 
-use crate::codec::{Reader, Wire, decode, encode, wire_struct};
+use crate::codec::{Malformed, Reader, Wire, Writer, decode, encode, wire_struct};
 use crate::replica::created_for;
 use crate::storage;
-use crate::types::{Error, Seat};
+use crate::types::{ClusterId, Error, Seat};
 
-const FORMAT: u32 = 1;
+/// A record has this format only if it needs it, so that release 0.1.1 can read the others.
+const FORMAT: u32 = 2;
 
 /// A random name.
 pub(super) type Id = [u8; 16];
@@ -20,10 +21,43 @@ pub(super) struct Founder {
 
 wire_struct!(Founder { address, directory });
 
+/// A cluster that a recovery has made.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Recovered {
+    pub(super) cluster: ClusterId,
+    /// The clusters whose place it has taken, directly or not.
+    pub(super) replaces: Vec<ClusterId>,
+}
+
+wire_struct!(Recovered { cluster, replaces });
+
+/// The mark of a store that a recovery has stopped. It never runs again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Seal {
+    /// The instance's cluster at that time, if it knew the ID.
+    pub(super) cluster: Option<ClusterId>,
+    /// The cluster whose first store is being written in its place.
+    pub(super) founds: Option<Recovered>,
+}
+
+wire_struct!(Seal { cluster, founds });
+
+/// The part of a record that only elastic and recovered clusters need.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Lineage {
+    /// The elastic or recovered cluster whose only seat the store held when it last ran.
+    pub(super) sole_seat_of: Option<ClusterId>,
+    pub(super) seal: Option<Seal>,
+    pub(super) recovered: Option<Recovered>,
+    /// Whether the store has founded a recovered cluster, which has yet to get all its seats.
+    pub(super) is_growing: bool,
+}
+
+wire_struct!(Lineage { sole_seat_of, seal, recovered, is_growing });
+
 /// The record of a data directory. It outlasts the stores in that directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    format: u32,
     cluster: String,
     /// The directory's ID.
     pub(super) directory: Id,
@@ -35,22 +69,55 @@ pub struct Record {
     pub(super) claim: Option<Seat>,
     /// Whether the store held a seat when it last ran.
     pub(super) is_seated: bool,
+    pub(super) lineage: Lineage,
 }
 
-wire_struct!(Record { format, cluster, directory, founders, has_cluster, claim, is_seated });
+impl Wire for Record {
+    fn write(&self, w: &mut Writer) {
+        let has_lineage = self.lineage != Lineage::default();
+        w.array(7 + usize::from(has_lineage));
+        (if has_lineage { FORMAT } else { 1 }).write(w);
+        self.cluster.write(w);
+        self.directory.write(w);
+        self.founders.write(w);
+        self.has_cluster.write(w);
+        self.claim.write(w);
+        self.is_seated.write(w);
+        if has_lineage {
+            self.lineage.write(w);
+        }
+    }
+
+    fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let has_lineage = match (r.array()?, u32::read(r)?) {
+            (7, 1) => false,
+            (8, FORMAT) => true,
+            _ => return Err(r.malformed("an instance's record")),
+        };
+        Ok(Self {
+            cluster: Wire::read(r)?,
+            directory: Wire::read(r)?,
+            founders: Wire::read(r)?,
+            has_cluster: Wire::read(r)?,
+            claim: Wire::read(r)?,
+            is_seated: Wire::read(r)?,
+            lineage: if has_lineage { Wire::read(r)? } else { Lineage::default() },
+        })
+    }
+}
 
 impl Record {
     /// The record of a directory without a store. `directory` must be random.
     pub fn new(cluster: &str, directory: [u8; 16]) -> Self {
         let (cluster, founders) = (cluster.to_owned(), Vec::new());
         Self {
-            format: FORMAT,
             cluster,
             directory,
             founders,
             has_cluster: false,
             claim: None,
             is_seated: false,
+            lineage: Lineage::default(),
         }
     }
 
@@ -126,8 +193,25 @@ mod tests {
     }
 
     #[test]
+    fn reads_format_2() {
+        let [directory, old, new] = ["01", "02", "03"].map(|byte| format!("50{}", byte.repeat(16)));
+        let lineage = format!("84{old}82{old}f682{new}81{old}f5");
+        let bytes = Hex::decode(&format!("8802646a6f6273{directory}80f4f6f4{lineage}")).unwrap();
+        let (old, new) = (ClusterId([2; 16]), ClusterId([3; 16]));
+        let lineage = Lineage {
+            sole_seat_of: Some(old),
+            seal: Some(Seal { cluster: Some(old), founds: None }),
+            recovered: Some(Recovered { cluster: new, replaces: vec![old] }),
+            is_growing: true,
+        };
+        let expected = Record { lineage, ..Record::new("jobs", [1; 16]) };
+        assert_eq!(Record::decode(&bytes), Ok(expected.clone()));
+        assert_eq!(expected.encode(), bytes);
+    }
+
+    #[test]
     fn refuses_damaged_and_newer_records() {
         assert!(Record::decode(b"").unwrap_err().contains("damaged"));
-        assert!(Record::decode(b"\x82\x02\xf6").unwrap_err().contains("newer release"));
+        assert!(Record::decode(b"\x82\x03\xf6").unwrap_err().contains("newer release"));
     }
 }

@@ -1,13 +1,19 @@
 //! The time limits of a request that is repeated, and whose latency is unknown.
 
+use std::future::Future;
+use std::pin::pin;
 use std::time::Duration;
+
+use futures::future::{Either, select};
+
+use crate::timer::Timer;
 
 /// A short limit notices sooner that a machine has started.
 const MIN: Duration = Duration::from_secs(1);
 const MAX: Duration = Duration::from_secs(64);
 
 /// Most limits are short, and every 2ⁿ-th is 2ⁿ times as long, for slow links.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Timeouts {
     rounds: u32,
     /// The longest that an answer has taken.
@@ -23,6 +29,18 @@ impl Timeouts {
 
     pub(super) fn answered_after(&mut self, time: Duration) {
         self.slowest = self.slowest.max(time);
+    }
+}
+
+/// Returns `None` if `work` takes longer than `limit`.
+pub(super) async fn within<T>(
+    timer: &impl Timer,
+    work: impl Future<Output = T>,
+    limit: Duration,
+) -> Option<T> {
+    match select(pin!(work), pin!(timer.sleep_until(timer.now().saturating_add(limit)))).await {
+        Either::Left((result, _)) => Some(result),
+        Either::Right(_) => None,
     }
 }
 

@@ -70,10 +70,10 @@ use crate::wire::PROTOCOL;
 use client::status::Published;
 use client::{Remote, Requests, Watches};
 use dispatch::Rest;
-pub(crate) use durability::created_for;
 use durability::{CatchUp, Digests, Expected, RoundZero, Stall, Store};
 #[allow(deprecated)]
 pub use durability::{Contents, new_store, new_store_at};
+pub(crate) use durability::{FirstStore, created_for};
 pub use durability::{stored_acceptor, stored_epoch, stored_key};
 use health::{Adoption, Quotas};
 use liveness::{Expiry, FailureDetector, Mailboxes, Sessions};

@@ -1,6 +1,6 @@
 //! Questions about a status.
 
-use crate::types::{NextRoster, Seat, SeatState, SeatStatus, Seated, Status, StoreId};
+use crate::types::{NextRoster, Seat, SeatState, SeatStatus, Status, StoreId};
 
 /// The seats of a full room. Otherwise it has one, because two would stop when either device leaves.
 pub(super) const SEATS: u8 = 3;
@@ -51,14 +51,4 @@ pub(super) fn senior(status: &Status, eligible: &dyn Fn(StoreId) -> bool) -> Opt
         .filter(|of| of.is_up() && of.store.is_some_and(eligible))
         .min_by_key(|of| of.since)?
         .store
-}
-
-/// The roster whose only seat is that of `store`. `None` if seat 1 is empty, because it may be filled at any time.
-pub(super) fn shrunk(status: &Status, store: StoreId) -> Option<NextRoster> {
-    let mut next = NextRoster::resized(status, 1);
-    let first = next.seats.pop()?;
-    next.seats.push(Seated { seat: first.seat, store });
-    next.removed.insert(0, first);
-    next.removed.retain(|of| of.store != store);
-    Some(next)
 }

@@ -276,6 +276,16 @@ impl NextRoster {
         next
     }
 
+    /// The roster whose only seat is that of `store`. `None` if seat 1 is empty, because it may be filled at any time.
+    pub(crate) fn shrunk(status: &Status, store: StoreId) -> Option<Self> {
+        let mut next = Self::resized(status, 1);
+        let first = next.seats.pop()?;
+        next.seats.push(Seated { seat: first.seat, store });
+        next.removed.insert(0, first);
+        next.removed.retain(|of| of.store != store);
+        Some(next)
+    }
+
     fn following(status: &Status, cluster_size: u32, removed: Option<StoreId>) -> Self {
         // Leave out spares that wait for an existing seat. They can take it once it is empty.
         let is_held = |seat: &&SeatStatus| {

@@ -1,5 +1,7 @@
 //! The state of a node's own sessions, and the grants that depend on them.
 
+use std::time::Duration;
+
 use std::fmt;
 
 /// The state of a session, as seen by the node that owns it.
@@ -56,3 +58,9 @@ impl Grant {
         (state.suspended || state.suspensions != self.suspensions).then_some(Loss::Suspended)
     }
 }
+
+/// The bucket of the entries that allow extended heartbeats.
+pub(crate) const EXTENSIONS: &str = "$grace";
+
+/// No extended heartbeat counts for longer.
+pub(crate) const LONGEST_EXTENSION: Duration = Duration::from_secs(64);

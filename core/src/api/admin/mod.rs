@@ -2,6 +2,7 @@
 
 pub(super) mod backup;
 mod findings;
+mod instance;
 pub(super) mod roster;
 pub(super) mod status;
 pub(super) mod upgrade;

@@ -34,6 +34,10 @@ impl Entries {
 }
 
 impl Known {
+    pub(in crate::api) fn clear(&self) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Entries::default();
+    }
+
     /// Answers an operation from the cache, if possible.
     pub(in crate::api) fn outcome(&self, op: &Op) -> Option<Outcome> {
         let (Op::Put { id, .. } | Op::Get { id } | Op::Peek { id }) = op else { return None };

@@ -482,8 +482,21 @@ impl Remote {
     }
 
     pub(crate) fn fail_all(&mut self, cx: &mut Context, error: &Error) {
-        let calls = self.select(&mut |_| true);
-        for call in calls {
+        self.fail(cx, error, &mut |_| true);
+    }
+
+    /// Fails the application's swaps that a seat may have executed. Another cluster lacks their receipts.
+    pub(crate) fn fail_sent_swaps(&mut self, cx: &mut Context, error: &Error) {
+        self.fail(cx, error, &mut |call| match &call.op {
+            Op::Swap { id, .. } | Op::Update { id, .. } | Op::Set { id, .. } => {
+                !id.is_system() && !call.tries.is_empty()
+            }
+            _ => false,
+        });
+    }
+
+    fn fail(&mut self, cx: &mut Context, error: &Error, pick: &mut dyn FnMut(&mut Call) -> bool) {
+        for call in self.select(pick) {
             self.remove_call(&mut cx.timers, call);
             self.finish(cx, call, Outcome::Failed { error: error.clone() });
         }

@@ -22,6 +22,7 @@
 //! | `quotas` | The quota and the problems that the host reports |
 //! | `settings` | The settings that observers adopt, and the longer grace that a seat waits for |
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
+//! | `instance` | The view that an instance takes of its nodes, and its observer's move to a recovered cluster |
 //! | `inspect` | Read-only views for the driver, the simulation and the model checker |
 
 mod calls;
@@ -31,6 +32,7 @@ mod frames;
 mod health;
 mod hedging;
 mod inspect;
+mod instance;
 mod maintenance;
 mod paxos;
 mod progress;

@@ -17,8 +17,9 @@ use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::storage::{Loaded, Record};
 use crate::types::{
-    Bootstrap, ClusterId, Ended, Entry, Epoch, Error, Generation, KeyId, LOCKS, Lease, NextRoster, NodeId,
-    RequestId, Roster, SavedKey, Seat, Seated, Span, Stamp, StoreId, Value, is_page, page_on,
+    Bootstrap, ClusterId, EXTENSIONS, Ended, Entry, Epoch, Error, Generation, KeyId, LOCKS,
+    LONGEST_EXTENSION, Lease, NextRoster, NodeId, RequestId, Roster, SavedKey, Seat, Seated, Span, Stamp,
+    StoreId, Value, is_page, page_on,
 };
 use crate::wire::PROTOCOL;
 
@@ -55,6 +56,10 @@ pub struct Contents {
     rows: BTreeMap<KeyId, Acceptor>,
     /// The highest floor under which any of these stores has voted.
     floor: Generation,
+    /// The longest session grace that they have on record.
+    grace: Duration,
+    /// Whether any of them has had all of the cluster's data at some time.
+    pub(crate) has_copy: bool,
 }
 
 impl Contents {
@@ -81,6 +86,8 @@ impl Contents {
         )?;
         Ok(Self {
             floor,
+            grace: store.grace.recorded(),
+            has_copy: store.has_copy(),
             cluster_id: membership.cluster_id(),
             roster: membership.roster().clone(),
             cluster: meta.cluster,
@@ -101,6 +108,8 @@ impl Contents {
             self.roster = other.roster;
         }
         self.floor = self.floor.max(other.floor);
+        self.grace = self.grace.max(other.grace);
+        self.has_copy |= other.has_copy;
         self.stores.extend(other.stores);
         for (id, acceptor) in other.rows {
             let is_page = is_page(&id);
@@ -143,10 +152,31 @@ impl Contents {
         self.rows.values().filter(|acceptor| acceptor.is_unlearned()).count()
     }
 
+    /// The latest entries that have not ended.
+    pub(super) fn in_force(&self) -> impl Iterator<Item = (&KeyId, &Entry)> {
+        let erased = self.erased();
+        let entries = self.rows.iter().filter_map(|(id, row)| Some((id, latest(row)?)));
+        entries.filter(move |(_, entry)| !self.has_ended_lease(entry, &erased))
+    }
+
+    /// The leases that tombstones have ended.
+    fn erased(&self) -> BTreeSet<Lease> {
+        self.rows.values().filter_map(|row| latest(row)?.erased_lease()).collect()
+    }
+
+    fn has_ended_lease(&self, entry: &Entry, erased: &BTreeSet<Lease>) -> bool {
+        entry.leases.iter().any(|lease| self.has_ended(lease) || erased.contains(lease))
+    }
+
+    /// How long an owner may rely on a session without a TTL, once these stores have stopped.
+    pub(super) fn grace(&self) -> Duration {
+        let is_extended = self.in_force().any(|(id, _)| id.is_in(EXTENSIONS));
+        self.grace + if is_extended { LONGEST_EXTENSION } else { Duration::ZERO }
+    }
+
     /// Returns the keys in listing order, each with its last accepted or learned entry unless that has ended.
     pub fn keys(&self) -> impl Iterator<Item = SavedKey> {
-        let erased: BTreeSet<Lease> =
-            self.rows.values().filter_map(|row| latest(row)?.erased_lease()).collect();
+        let erased = self.erased();
         self.rows.iter().filter_map(move |(id, acceptor)| {
             if *id == SavedKey::floor_id() {
                 // The store may have learned a floor without having voted under it yet.
@@ -159,9 +189,7 @@ impl Contents {
                 return None;
             }
             match latest(acceptor) {
-                Some(entry)
-                    if entry.leases.iter().any(|lease| self.has_ended(lease) || erased.contains(lease)) =>
-                {
+                Some(entry) if self.has_ended_lease(entry, &erased) => {
                     SavedKey::new(id, generation.next(), None)
                 }
                 entry => SavedKey::new(id, generation, entry),
@@ -243,6 +271,17 @@ pub fn new_store_at(
     unix: Duration,
     keys: impl IntoIterator<Item = SavedKey>,
 ) -> impl Iterator<Item = Record> {
+    new_store_holding(cluster, entropy, unix, keys, Vec::new())
+}
+
+/// Like [`new_store_at`], with further entries for vacant keys. Their token is the floor.
+pub(super) fn new_store_holding(
+    cluster: &str,
+    entropy: [u8; 32],
+    unix: Duration,
+    keys: impl IntoIterator<Item = SavedKey>,
+    mut held: Vec<(KeyId, Entry)>,
+) -> impl Iterator<Item = Record> {
     let mut random = Random::new(entropy, 0);
     let (store, node, request) = (StoreId(random.name()), NodeId(random.name()), RequestId(random.name()));
     let seats: Vec<Seated> = Seat::new(1).into_iter().map(|seat| Seated { seat, store }).gather();
@@ -281,12 +320,15 @@ pub fn new_store_at(
                 return Some(row(key, change));
             }
         }
-        let Some(seats) = seats.take() else { return Some(meta.take()?.to_record()) };
         let highest = newest.saturating_add(newest_gate).saturating_add(1);
+        let floor = first_token(unix, highest);
+        if let Some((id, entry)) = held.pop() {
+            return Some(row(SavedKey { id, generation: floor, entry: Some(entry) }, change));
+        }
+        let Some(seats) = seats.take() else { return Some(meta.take()?.to_record()) };
         if clock_above(unix, highest).is_none() {
             warn!("{WRONG_CLOCK}");
         }
-        let floor = first_token(unix, highest);
         let next = NextRoster { cluster_size: 1, seats, removed: Vec::new(), floor };
         Some(learned(NextRoster::register(Epoch(0)), Generation(0), next.to_value(), change))
     });

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `store` | The store's identity, loading it, and building batches |
 //! | `contents` | Reading and creating stores while no node has them open |
+//! | `succession` | The first store of a cluster that instances recover |
 //! | `catch_up` | Learning the decisions that other seats know |
 //! | `syncs` | Learning everything that was chosen before some moment |
 //! | `reports` | The fast path of a sync |
@@ -23,6 +24,7 @@ mod retention;
 mod round_zero;
 mod stall;
 mod store;
+mod succession;
 mod syncs;
 mod ttl_timers;
 
@@ -34,5 +36,6 @@ pub(crate) use round_zero::RoundZero;
 pub(crate) use stall::Stall;
 pub(crate) use store::{Expected, Store, created_for};
 pub use store::{stored_acceptor, stored_epoch, stored_key};
+pub(crate) use succession::FirstStore;
 pub(crate) use syncs::Syncs;
 pub(crate) use ttl_timers::{TtlTimers, revision_of};

@@ -27,10 +27,8 @@ use crate::replica::registers::{Goal, Records, Registers};
 use crate::replica::runtime::{Context, Origin};
 use crate::rules::Rules;
 use crate::settings::Settings;
-use crate::types::{Bucket, Entry, Incarnation, Key, KeyId, Lease, SessionId};
+use crate::types::{Bucket, EXTENSIONS, Entry, Incarnation, Key, KeyId, LONGEST_EXTENSION, Lease, SessionId};
 use crate::wire::Terms;
-
-const BUCKET: &str = "$grace";
 
 /// The positions of the level and the episode in a heartbeat's number. The bits below them count the heartbeats.
 const LEVEL_SHIFT: u32 = 56;
@@ -44,6 +42,7 @@ const EPISODE_KEYS: u64 = 8;
 
 /// The timeout at level 0, in milliseconds. It is part of the protocol.
 const BASE_MS: u64 = 500;
+const _: () = assert!((BASE_MS << Level::MAX.0) as u128 == LONGEST_EXTENSION.as_millis());
 
 /// How many times a heartbeat's timeout is doubled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -121,7 +120,7 @@ impl Episode {
 }
 
 fn key(encoded: Vec<u8>) -> KeyId {
-    KeyId::new(Bucket::system(BUCKET), Key::from_canonical(encoded))
+    KeyId::new(Bucket::system(EXTENSIONS), Key::from_canonical(encoded))
 }
 
 pub(super) fn is_enabled(settings: &Settings) -> bool {
@@ -187,7 +186,7 @@ pub(crate) fn grant(
 /// Every extension that this seat, or a seat of an earlier epoch, may have granted, and on which an owner may still
 /// rely.
 pub(super) fn recorded(records: &Records) -> impl Iterator<Item = (Incarnation, Duration)> {
-    let keys = records.keys_from(key(encode(&0u64))).take_while(|(id, _)| id.is_in(BUCKET));
+    let keys = records.keys_from(key(encode(&0u64))).take_while(|(id, _)| id.is_in(EXTENSIONS));
     keys.filter_map(|(id, slot)| {
         records.get(slot)?.held().entry().filter(|entry| !records.is_expired(entry))?;
         let SessionId { incarnation, n } = decode(id.key()).ok()?;

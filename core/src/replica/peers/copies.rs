@@ -63,6 +63,13 @@ impl Peers {
         seat != other && reports.is_some_and(|(seat, other)| !seat.linked.contains(&other.own))
     }
 
+    /// Whether a quorum has no link to a store: this seat, which must have none, and the seats that report none.
+    pub(crate) fn is_lost_to_quorum(&self, store: StoreId) -> bool {
+        let reports = self.electorate.voters().iter().filter_map(|(seat, _)| self.report_of(*seat));
+        let lacking = reports.filter(|report| report.linked.iter().all(|run| run.claim.store != store));
+        1 + lacking.count() >= self.electorate.quorum()
+    }
+
     /// The runs that this node or one of its peers is linked to.
     pub(super) fn known_runs(&self) -> impl Iterator<Item = &Run> {
         self.reports().flat_map(|(_, report)| report.linked.iter().chain([&report.own]))

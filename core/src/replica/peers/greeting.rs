@@ -8,7 +8,9 @@ use super::membership::Membership;
 use super::{Link, Peers};
 use crate::codec::Quoted;
 use crate::replica::runtime::{Context, Event, Identity};
-use crate::replica::time::constants::greeting::{GREETING_GRACE, REFUSAL_GRACE, STARTUP_PERIOD};
+use crate::replica::time::constants::greeting::{
+    GREETING_GRACE, RECOVERY_GRACE, REFUSAL_GRACE, STARTUP_PERIOD,
+};
 use crate::settings::Settings;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Epoch, Error, Release, StoreId};
@@ -373,6 +375,8 @@ impl Peers {
             return;
         }
         let grace = cx.settings.auto_replace.filter(|_| self.is_own_seat_taken(cx, membership));
+        let may_be_moved = self.is_in_instance && cx.me.seat.is_none() && membership.cluster_id().is_some();
+        let grace = grace.or(may_be_moved.then_some(RECOVERY_GRACE));
         let is_greeting = self.links.values().any(|link| link.hello.is_none());
         let grace = grace.unwrap_or_default().max(if is_greeting { GREETING_GRACE } else { REFUSAL_GRACE });
         let has_expired = |(at, _): &mut (Duration, String)| cx.now >= at.saturating_add(grace);

@@ -72,6 +72,13 @@ impl Membership {
         }
     }
 
+    /// The membership of an observer that accepts only the seats of this cluster.
+    pub(crate) fn expecting(name: Option<String>, cluster: ClusterId) -> Self {
+        let mut membership = Self::new(name, None);
+        membership.roster.cluster_id = Some(cluster);
+        membership
+    }
+
     pub(crate) fn name(&self) -> Option<&String> {
         self.name.as_ref()
     }

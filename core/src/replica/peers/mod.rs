@@ -55,6 +55,8 @@ pub(crate) struct Peers {
     resigned: Option<Conflict>,
     /// Whether this seat is in a room, where each reload of a page can leave stale links behind.
     pub(crate) is_in_room: bool,
+    /// Whether an instance runs this node. It restarts a store that has moved, and follows a recovery.
+    pub(crate) is_in_instance: bool,
     links: Map<LinkId, Link>,
     electorate: Electorate,
     addresses: Addresses,
@@ -286,6 +288,14 @@ impl Peers {
         debug!(link = link.0, ?reason, "closing a link");
         cx.outbox.close(link, reason);
         self.lost(cx, membership, link, &old);
+    }
+
+    /// Closes all links, and forgets the addresses and refusals of an observer's old cluster.
+    pub(crate) fn forget_cluster(&mut self, cx: &mut Context, membership: &Membership) {
+        for link in self.links() {
+            self.close(cx, membership, link, CloseReason::restarted());
+        }
+        (self.addresses, self.refused, self.doubts_until) = Default::default();
     }
 
     /// Closes all links when this node has stopped. Sends no message and emits no event.

@@ -272,6 +272,9 @@ pub(crate) mod greeting {
     /// The same while a link waits for its peer's `Hello`, which may be slow.
     pub(crate) const GREETING_GRACE: Duration = Duration::from_secs(10);
 
+    /// The same for an instance's observer, which its instance may be about to move to a recovered cluster.
+    pub(crate) const RECOVERY_GRACE: Duration = Duration::from_secs(20);
+
     /// For this long after its start, a node takes a refusal as its own fault. Later, it blames the newcomer.
     pub(crate) const STARTUP_PERIOD: Duration = Duration::from_secs(3);
 }

@@ -70,12 +70,12 @@ impl Machine {
             (1, Some(_)) if !shrink => return finish_if(self.has_waited(2 * self.policy.heartbeat)),
             // Only the store in seat 1 can take over without restarting.
             (2.., _) if shrink && self.host.is_offline => {
-                seats::shrunk(status, alive(status.seats.first()?.store)?)?
+                NextRoster::shrunk(status, alive(status.seats.first()?.store)?)?
             }
             (_, Some(_)) if self.host.is_offline => return None,
             (_, Some(_)) => NextRoster::exchanged(status, own.store, alive(heir)?),
             (2.., None) if shrink && !(has_standby && is_patient) => {
-                seats::shrunk(status, alive(seats::senior(status, &eligible))?)?
+                NextRoster::shrunk(status, alive(seats::senior(status, &eligible))?)?
             }
             _ => return finish_if(!has_standby && !self.expects_standby(status)),
         };

@@ -25,7 +25,7 @@ impl Machine {
             && self.absence.excess(self.policy.shrink_after).is_some()
             && seats::standbys(status).next().is_none()
             && seats::senior(status, &|_| true) == Some(own.store);
-        let next = if shrinks { seats::shrunk(status, own.store) } else { seats::grown(status) };
+        let next = if shrinks { NextRoster::shrunk(status, own.store) } else { seats::grown(status) };
         self.propose(status, Some(next?))
     }
 

@@ -242,6 +242,20 @@ impl Sessions {
         }
     }
 
+    /// Ends the sessions of the old cluster, also in the new one, where a pending call may yet name them. The old seats'
+    /// acknowledgements no longer count.
+    pub(crate) fn change_cluster(&mut self, cx: &mut Context) {
+        for n in self.open.keys().copied().filter(|n| !self.opening.contains(n)).gather() {
+            self.record_end(n);
+            cx.emit(Event::SessionClosed(SessionId { incarnation: cx.me.incarnation(), n }));
+        }
+        self.heartbeats.clear();
+        self.times.forget_reports();
+        self.acknowledged = None;
+        self.check_suspension(cx);
+        self.publish(&mut cx.outbox);
+    }
+
     /// Whether a session of this node is open, and has not ended.
     pub(crate) fn is_open(&self, n: u64) -> bool {
         self.open.get(&n).is_some_and(|open| !open.ended)

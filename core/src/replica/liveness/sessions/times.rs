@@ -56,6 +56,10 @@ impl Times {
         self.reports.insert(seat, Report { order, time });
     }
 
+    pub(super) fn forget_reports(&mut self) {
+        self.reports = Map::new();
+    }
+
     /// What the seats of the roster have last reported.
     pub(super) fn reported(&self) -> impl Iterator<Item = Duration> {
         let in_roster = self.reports.iter().filter(|(seat, _)| usize::from(seat.get()) <= self.seats);
