@@ -55,7 +55,7 @@ fn a_quorum_waits_for_the_last_instance_and_names_it() {
     (1..=2).for_each(|machine| deployment.start(machine));
     deployment.write(1);
     deployment.pass(60.0);
-    assert_eq!(deployment.state(1).waits_for.unwrap(), "app003 (connection refused)");
+    deployment.assert_waits_for(1, "app003 (connection refused)");
     assert_eq!(deployment.running[&1].process.warnings.borrow().len(), 1);
     assert_eq!(deployment.written.borrow().len(), 0);
     deployment.start(3);
@@ -79,7 +79,7 @@ fn differing_lists_create_nothing() {
     (3..=4).for_each(|machine| deployment.start_with(machine, Rc::new(RefCell::new(addresses(2..=4))), true));
     deployment.pass(60.0);
     assert_eq!(deployment.seated(), [0; 0]);
-    assert_eq!(deployment.state(1).waits_for.unwrap(), "app003 (its peers are \"app002,app003,app004\")");
+    deployment.assert_waits_for(1, "app003 (its peers are \"app002,app003,app004\")");
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn two_wiped_instances_do_not_start_afresh() {
         deployment.pass(60.0);
     }
     assert_eq!(deployment.written.borrow().len(), 1);
-    assert_eq!(deployment.state(3).waits_for.unwrap(), "seat 1, seat 2");
+    deployment.assert_waits_for(3, "seat 1, seat 2");
 }
 
 /// Instance 3 agrees to the creation, and never hears of its result.
@@ -131,9 +131,11 @@ fn an_instance_without_a_store_remembers_the_cluster() {
     deployment.peers = Rc::new(RefCell::new(addresses(3..=5)));
     // It gets a report, but no link.
     deployment.site.network.cut(&client_name(&address(4)), &address(3));
+    deployment.site.load_time.set(LONG);
     deployment.start(4);
     deployment.pass(5.0);
     assert_eq!(deployment.examine(4).1, []);
+    deployment.site.load_time.take();
     deployment.wipe(3);
     for machine in 3..=5 {
         (1..=2).for_each(|seat| deployment.cut(seat, machine));
@@ -205,4 +207,20 @@ fn a_changed_list_waits_for_an_earlier_attempt() {
         true
     });
     assert!(is_reached);
+}
+
+#[test]
+fn instances_that_may_not_bootstrap_only_resume_a_cluster() {
+    let mut deployment = Deployment::ready(3);
+    deployment.plan.may_create = false;
+    deployment.leave(&[1, 2, 3]);
+    (1..=3).for_each(|machine| deployment.start(machine));
+    deployment.wait_until_ready();
+    (1..=3).for_each(|machine| deployment.wipe(machine));
+    deployment.start(1);
+    deployment.plan.may_create = true;
+    (2..=3).for_each(|machine| deployment.start(machine));
+    deployment.pass(30.0);
+    deployment.assert_waits_for(1, "an existing cluster");
+    deployment.assert_waits_for(2, "app001 (it may not create a cluster)");
 }

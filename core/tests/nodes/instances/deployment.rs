@@ -6,11 +6,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt};
-use paxoskv_core::instance::{self, Node, Plan, State};
+use paxoskv_core::instance::{self, Node, Plan, RecoveryPlan, State};
 use paxoskv_core::storage::Record;
 use paxoskv_core::{Cluster, ClusterId, Error, Settings, Storage};
 use paxoskv_support::dice::Dice;
-use paxoskv_support::virtual_time::World;
+use paxoskv_support::virtual_time::{Begun, World};
 
 use super::host::{Disk, Host, Process, Site, client_name};
 
@@ -20,13 +20,14 @@ pub(super) const LONG: Duration = Duration::from_secs(120);
 pub(super) struct Running {
     pub(super) process: Rc<Process>,
     pub(super) client: Cluster,
-    result: Rc<RefCell<Option<Result<(), Error>>>>,
+    pub(super) result: Rc<RefCell<Option<Result<(), Error>>>>,
 }
 
 pub(super) struct Deployment {
     pub(super) world: World,
     pub(super) site: Rc<Site>,
-    pub(super) size: u8,
+    /// The plan of the instances that start from now on.
+    pub(super) plan: Plan,
     /// The list that instances get by default. Changing it acts like a change in DNS.
     pub(super) peers: Rc<RefCell<Vec<String>>>,
     pub(super) running: BTreeMap<u32, Running>,
@@ -36,8 +37,13 @@ pub(super) struct Deployment {
     last_key: u64,
 }
 
+/// From 1,000 on, the numbers of each thousand are ports of one host.
 pub(super) fn address(machine: u32) -> String {
-    format!("app{machine:03}")
+    if machine < 1_000 {
+        format!("app{machine:03}")
+    } else {
+        format!("host{}:{}", machine / 1_000, machine % 1_000)
+    }
 }
 
 pub(super) fn addresses(machines: impl IntoIterator<Item = u32>) -> Vec<String> {
@@ -53,27 +59,48 @@ impl Deployment {
             network: world.network.clone(),
             spawner: world.spawner(),
             dice: RefCell::new(Dice::new(seed)),
-            reports: RefCell::default(),
+            responders: RefCell::default(),
+            silent: RefCell::default(),
+            rosters: RefCell::default(),
             attempts: RefCell::default(),
             cuts: RefCell::default(),
             jitter: Cell::new(2_000),
             load_time: Cell::default(),
             lookup_time: Cell::default(),
+            lookup_failures: Cell::default(),
         });
         let peers = Rc::new(RefCell::new(addresses(1..=listed)));
         let (running, disks, written) = Default::default();
-        Self { world, site, size, peers, running, disks, written, last_key: 0 }
+        let plan = Plan {
+            size,
+            wanted_size: size,
+            replace_after: Settings::for_peers().auto_replace.unwrap(),
+            is_elastic: false,
+            may_create: true,
+            peers: vec!["app".into()],
+        };
+        Self { world, site, plan, peers, running, disks, written, last_key: 0 }
     }
 
     /// A cluster of three seats on `listed` machines, which has a key.
     pub(super) fn ready(listed: u32) -> Self {
+        Self::new(1, 3, listed).with_key(listed)
+    }
+
+    /// The same with elastic instances.
+    pub(super) fn elastic(listed: u32) -> Self {
         let mut deployment = Self::new(1, 3, listed);
-        (1..=listed).for_each(|machine| deployment.start(machine));
-        deployment.wait_until_ready();
-        deployment.write(1);
-        deployment.pass(1.0);
-        assert_eq!(deployment.written.borrow().len(), 1);
-        deployment
+        deployment.plan.is_elastic = true;
+        deployment.with_key(listed)
+    }
+
+    fn with_key(mut self, machines: u32) -> Self {
+        (1..=machines).for_each(|machine| self.start(machine));
+        self.wait_until_ready();
+        self.write(1);
+        self.pass(1.0);
+        assert_eq!(self.written.borrow().len(), 1);
+        self
     }
 
     pub(super) fn start(&mut self, machine: u32) {
@@ -84,13 +111,24 @@ impl Deployment {
         assert!(!self.running.contains_key(&machine));
         let disk = listens.then(|| self.disks.entry(machine).or_default().clone());
         let (site, address) = (self.site.clone(), address(machine));
-        let (state, warnings, node, tasks) = Default::default();
-        let process = Rc::new(Process { site, address, peers, disk, state, warnings, node, tasks });
+        let (responder, state, warnings, node, tasks) = Default::default();
+        let process =
+            Rc::new(Process { site, address, peers, disk, responder, state, warnings, node, tasks });
+        self.site.responders.borrow_mut().insert(process.address.clone(), process.responder.clone());
+        self.site.silent.borrow_mut().remove(&process.address);
         let (observer, result) = (process.start_client(), Rc::default());
         let running = Running { process: process.clone(), client: observer.cluster().clone(), result };
-        let plan = Plan { size: self.size, replace_after: Settings::for_peers().auto_replace.unwrap() };
         let entropy = self.site.dice.borrow_mut().bytes();
-        let run = instance::run(Host(process.clone()), observer, self.site.timer.clone(), plan, entropy);
+        let (host, network, timer) = (Host(process.clone()), Host(process.clone()), self.site.timer.clone());
+        let run = instance::run(
+            host,
+            network,
+            process.responder.clone(),
+            observer,
+            timer,
+            self.plan.clone(),
+            entropy,
+        );
         let result = running.result.clone();
         process.spawn(run.map(move |ended| *result.borrow_mut() = Some(ended)));
         self.running.insert(machine, running);
@@ -103,7 +141,7 @@ impl Deployment {
         let result = running.result.take();
         assert!(matches!(result, None | Some(Ok(()))), "instance {machine} has failed: {result:?}");
         running.process.tasks.take().iter().for_each(|task| task.abort());
-        self.site.reports.borrow_mut().remove(&address(machine));
+        self.site.responders.borrow_mut().remove(&address(machine));
         self.world.settle();
     }
 
@@ -111,6 +149,7 @@ impl Deployment {
     pub(super) fn power_off(&mut self, machine: u32) {
         self.site.network.power_off(&address(machine));
         self.site.network.power_off(&client_name(&address(machine)));
+        self.site.silent.borrow_mut().insert(address(machine));
         self.kill(machine);
     }
 
@@ -128,13 +167,59 @@ impl Deployment {
         (disk, store.open().now_or_never().unwrap().unwrap().records)
     }
 
+    /// Makes an instance begin to leave.
+    pub(super) fn terminate(&self, machine: u32) {
+        let Running { process, client, .. } = &self.running[&machine];
+        let client = client.clone();
+        process.spawn(async move { client.leave().await });
+    }
+
+    /// Makes these instances leave at the same moment, and their directories go with them.
+    pub(super) fn remove(&mut self, machines: &[u32]) {
+        self.leave(machines);
+        machines.iter().for_each(|machine| self.wipe(*machine));
+    }
+
+    pub(super) fn plan_recovery(&mut self, machine: u32) -> Result<RecoveryPlan, Error> {
+        let responder = self.running[&machine].process.responder.clone();
+        self.world.run(async move { responder.plan_recovery().await })
+    }
+
+    pub(super) fn begin_recovery(&mut self, machine: u32, plan: &RecoveryPlan) -> Begun<Result<(), Error>> {
+        let (responder, plan) = (self.running[&machine].process.responder.clone(), plan.clone());
+        self.world.begin(async move { responder.recover(&plan).await })
+    }
+
+    /// Recovers the cluster, and counts the keys so far as the new one's.
+    #[track_caller]
+    pub(super) fn recover(&mut self, machine: u32) -> RecoveryPlan {
+        let plan = self.plan_recovery(machine).unwrap();
+        let recovery = self.begin_recovery(machine, &plan);
+        self.world.pass_until(LONG, || recovery.is_done());
+        assert!(recovery.is_done(), "{}", self.describe());
+        assert_eq!(recovery.take(), Ok(()), "{}", self.describe());
+        let cluster = self.running[&machine].client.id().unwrap();
+        self.written.borrow_mut().iter_mut().for_each(|(_, id)| *id = cluster);
+        plan
+    }
+
+    /// All warnings of an instance, one to a line.
+    pub(super) fn warnings(&self, machine: u32) -> String {
+        self.running[&machine].process.warnings.borrow().join("\n")
+    }
+
+    #[track_caller]
+    pub(super) fn assert_waits_for(&self, machine: u32, start: &str) {
+        assert!(
+            self.state(machine).waits_for.is_some_and(|what| what.starts_with(start)),
+            "{}",
+            self.describe()
+        );
+    }
+
     /// Makes these instances leave at the same moment. Each process exits as soon as it has left.
     pub(super) fn leave(&mut self, machines: &[u32]) {
-        for machine in machines {
-            let Running { process, client, .. } = &self.running[machine];
-            let client = client.clone();
-            process.spawn(async move { client.leave().await });
-        }
+        machines.iter().for_each(|machine| self.terminate(*machine));
         let start = self.world.timer.micros();
         while machines.iter().any(|machine| self.running.contains_key(machine)) {
             assert!(self.world.timer.micros() - start < LONG.as_micros() as u64, "{}", self.describe());

@@ -12,11 +12,14 @@ use futures::future::{AbortHandle, LocalBoxFuture, Shared, abortable, select};
 use futures::task::LocalSpawnExt;
 use futures::{FutureExt, StreamExt};
 use paxoskv_core::codec::{Malformed, Reader};
-use paxoskv_core::instance::{self, Record, State};
+use paxoskv_core::instance::{self, Record, Responder, State};
 use paxoskv_core::memory::{MemoryStorage, MemoryTransport, Network};
-use paxoskv_core::storage::NoStorage;
+use paxoskv_core::replica::stored_acceptor;
+use paxoskv_core::storage::{self, Batch, NoStorage};
 use paxoskv_core::transport::{CloseReason, Event, LinkId, NoTransport};
-use paxoskv_core::{Builder, Cluster, Error, NoTimer, Seat, Settings, Storage, Timer, Transport};
+use paxoskv_core::{
+    Bootstrap, Builder, Cluster, Epoch, Error, NextRoster, NoTimer, Seat, Settings, Storage, Timer, Transport,
+};
 use paxoskv_support::dice::Dice;
 use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer};
 
@@ -26,8 +29,12 @@ pub(super) struct Site {
     pub(super) network: Network,
     pub(super) spawner: LocalSpawner,
     pub(super) dice: RefCell<Dice>,
-    /// The running instances' reports, by address.
-    pub(super) reports: RefCell<BTreeMap<String, Vec<u8>>>,
+    /// The running instances' responders, by address.
+    pub(super) responders: RefCell<BTreeMap<String, Responder>>,
+    /// The addresses at which no machine refuses a connection either.
+    pub(super) silent: RefCell<BTreeSet<String>>,
+    /// Every roster that any store has accepted, with the epoch that it follows.
+    pub(super) rosters: RefCell<Vec<(Option<Epoch>, NextRoster)>>,
     /// The attempt for which each machine's store was started with the right to bootstrap.
     pub(super) attempts: RefCell<BTreeMap<String, Vec<u8>>>,
     /// Pairs of addresses that cannot reach each other.
@@ -37,6 +44,8 @@ pub(super) struct Site {
     /// How long a node takes to start.
     pub(super) load_time: Cell<Duration>,
     pub(super) lookup_time: Cell<Duration>,
+    /// How many of a thousand lookups fail.
+    pub(super) lookup_failures: Cell<u64>,
 }
 
 impl Site {
@@ -55,6 +64,32 @@ impl Site {
 pub(super) struct Disk {
     pub(super) record: Option<Vec<u8>>,
     pub(super) store: MemoryStorage,
+    /// The numeric keys for which the store has an entry.
+    pub(super) keys: BTreeSet<u64>,
+}
+
+impl Disk {
+    /// Notes what the oracle needs to know about records that are about to be written.
+    fn note(&mut self, site: &Site, records: &[storage::Record]) {
+        for (id, row) in records.iter().filter_map(stored_acceptor) {
+            let Some(value) = row.state.entry().map(|entry| &entry.value) else { continue };
+            let first = |Bootstrap { cluster_size, seats, .. }| {
+                (None, NextRoster { cluster_size, seats, removed: Vec::new(), floor: row.generation })
+            };
+            let roster = match id.bucket() {
+                "$founding" => Bootstrap::from_value(value).map(first),
+                "$roster" => NextRoster::from_value(value).map(|next| (Bootstrap::ends_epoch(&id), next)),
+                "" => {
+                    self.keys.extend(id.to_key().decode::<u64>());
+                    None
+                }
+                _ => None,
+            };
+            let mut rosters = site.rosters.borrow_mut();
+            let roster = roster.filter(|roster| !rosters.contains(roster));
+            rosters.extend(roster);
+        }
+    }
 }
 
 /// One run of an instance.
@@ -64,6 +99,7 @@ pub(super) struct Process {
     pub(super) peers: Rc<RefCell<Vec<String>>>,
     /// `None` for an instance that cannot listen.
     pub(super) disk: Option<Rc<RefCell<Disk>>>,
+    pub(super) responder: Responder,
     pub(super) state: RefCell<State>,
     pub(super) warnings: RefCell<Vec<String>>,
     /// The latest node on the store.
@@ -138,10 +174,20 @@ impl Host {
         self.0.disk.as_ref().unwrap()
     }
 
+    /// One way between this machine and another.
+    async fn travel(&self, address: &str) {
+        let site = &self.0.site;
+        site.delay().await;
+        let is_cut = site.cuts.borrow().contains(&(self.0.address.clone(), address.to_owned()));
+        if is_cut || site.silent.borrow().contains(address) {
+            pending().await
+        }
+    }
+
     /// A store that may bootstrap must be new, and no peer may have one from another attempt.
     fn check_attempt(&self) {
-        let Process { site, address, peers, .. } = &*self.0;
-        let attempt = attempt_in(&site.reports.borrow()[address]).unwrap();
+        let Process { site, address, peers, responder, .. } = &*self.0;
+        let attempt = attempt_in(&responder.report().unwrap()).unwrap();
         let mut attempts = site.attempts.borrow_mut();
         assert!(attempts.insert(address.clone(), attempt.clone()).is_none(), "{address} reuses its store");
         for peer in peers.borrow().iter() {
@@ -179,8 +225,25 @@ impl instance::Host for Host {
 
     async fn discard_store(&mut self) -> Result<(), Error> {
         self.0.site.delay().await;
-        self.disk().borrow_mut().store = MemoryStorage::new();
+        let mut disk = self.disk().borrow_mut();
+        (disk.store, disk.keys) = Default::default();
         self.0.site.attempts.borrow_mut().remove(&self.0.address);
+        Ok(())
+    }
+
+    async fn read_store(&mut self) -> Result<Vec<storage::Record>, Error> {
+        self.0.site.delay().await;
+        let mut store = self.disk().borrow().store.clone();
+        Ok(store.open().await.unwrap().records)
+    }
+
+    async fn replace_store(&mut self, puts: Vec<storage::Record>) -> Result<(), Error> {
+        self.0.site.delay().await;
+        let mut new = Disk { record: self.disk().borrow().record.clone(), ..Disk::default() };
+        new.note(&self.0.site, &puts);
+        let opening = new.store.open().await.unwrap().opening;
+        new.store.apply(Batch { opening, puts, removes: Vec::new() }).await.unwrap();
+        self.disk().replace(new);
         Ok(())
     }
 
@@ -195,7 +258,11 @@ impl instance::Host for Host {
             }
             None => builder.no_bootstrap(),
         };
-        let write = Duration::from_micros(1_000 + self.0.site.jitter.get() / 20);
+        let (site, disk) = (self.0.site.clone(), self.0.disk.clone().unwrap());
+        let write = move |batch: &Batch| {
+            disk.borrow_mut().note(&site, &batch.puts);
+            Duration::from_micros(1_000 + site.jitter.get() / 20)
+        };
         let (inner, timer) = (self.disk().borrow().store.clone(), self.0.site.timer.clone());
         let node = self.0.start_node(&self.0.address, builder, SlowStorage { inner, timer, write });
         self.0.node.replace(Some(node.cluster.clone()));
@@ -205,32 +272,33 @@ impl instance::Host for Host {
         }
     }
 
-    async fn resolve(&self) -> Result<Vec<String>, String> {
-        self.0.site.timer.sleep_micros(self.0.site.lookup_time.get().as_micros() as u64).await;
-        Ok(self.0.peers.borrow().clone())
-    }
-
-    async fn ask(&self, address: &str) -> Result<Vec<u8>, String> {
-        let site = &self.0.site;
-        site.delay().await;
-        if site.cuts.borrow().contains(&(self.0.address.clone(), address.to_owned())) {
-            return pending().await;
-        }
-        let report = site.reports.borrow().get(address).cloned();
-        site.delay().await;
-        report.ok_or_else(|| "connection refused".into())
-    }
-
-    fn answer_with(&self, report: Vec<u8>) {
-        self.0.site.reports.borrow_mut().insert(self.0.address.clone(), report);
-    }
-
     fn show(&self, state: &State) {
         self.0.state.replace(state.clone());
     }
 
     fn warn(&self, text: &str) {
         self.0.warnings.borrow_mut().push(format!("{:?}: {text}", self.0.site.timer.now()));
+    }
+}
+
+impl instance::Network for Host {
+    async fn resolve(&self) -> Result<Vec<String>, String> {
+        let site = &self.0.site;
+        site.timer.sleep_micros(site.lookup_time.get().as_micros() as u64).await;
+        let fails =
+            site.lookup_failures.get() > 0 && site.dice.borrow_mut().chance(site.lookup_failures.get());
+        if fails { Err("no such name".into()) } else { Ok(self.0.peers.borrow().clone()) }
+    }
+
+    async fn ask(&self, address: &str, request: Option<Vec<u8>>) -> Result<Vec<u8>, String> {
+        self.travel(address).await;
+        let responder = self.0.site.responders.borrow().get(address).cloned();
+        let answer = match (responder.as_ref().and_then(Responder::report), responder.zip(request)) {
+            (Some(_), Some((responder, request))) => Some(responder.answer(&request).await),
+            (report, _) => report,
+        };
+        self.travel(address).await;
+        answer.ok_or_else(|| "connection refused".into())
     }
 }
 

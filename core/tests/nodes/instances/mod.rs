@@ -2,6 +2,11 @@
 
 mod creation;
 mod deployment;
+mod elastic;
+mod events;
 mod host;
+mod oracle;
+mod recovery;
 mod replacement;
 mod schedules;
+mod warnings;

@@ -211,3 +211,46 @@ fn seats_are_announced_after_many_spares_have_left() {
     deployment.pass(1.0);
     assert_eq!(command.statuses().next().now_or_never().flatten().unwrap().up(), 3);
 }
+
+#[test]
+fn one_broken_link_evicts_nobody() {
+    let mut deployment = Deployment::ready(4);
+    deployment.cut(1, 3);
+    deployment.pass(60.0);
+    assert_eq!(deployment.seated(), [1, 2, 3]);
+    deployment.leave(&[1]);
+    deployment.pass(5.0);
+    assert_eq!(deployment.seated(), [2, 3, 4]);
+}
+
+#[test]
+fn listed_instances_rejoin_seats_that_are_not_listed() {
+    let mut deployment = Deployment::ready(3);
+    (4..=6).for_each(|machine| deployment.start(machine));
+    deployment.wait_until_ready();
+    deployment.leave(&[1, 2, 3]);
+    (1..=3).for_each(|machine| deployment.start(machine));
+    deployment.wait_until_ready();
+    assert_eq!(deployment.seated(), [4, 5, 6]);
+    deployment.leave(&[4, 5, 6]);
+    deployment.wait_until_ready();
+    assert_eq!(deployment.seated(), [1, 2, 3]);
+}
+
+#[test]
+fn seats_move_to_hosts_that_have_none() {
+    let machines = [1_001, 1_002, 1_003, 2_001, 2_002, 3_001];
+    let mut deployment = Deployment::new(1, 3, 0);
+    deployment.peers.replace(addresses(machines));
+    machines.into_iter().for_each(|machine| deployment.start(machine));
+    deployment.wait_until_ready();
+    deployment.pass(10.0);
+    assert!(deployment.warnings(1_001).contains("one host, host1, has 3 of 3"), "{}", deployment.describe());
+    for machine in [1_001, 1_002] {
+        deployment.leave(&[machine]);
+        deployment.start(machine);
+        deployment.wait_until_ready();
+        deployment.pass(5.0);
+    }
+    assert_eq!(deployment.seated(), [1_003, 2_001, 3_001]);
+}
