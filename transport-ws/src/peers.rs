@@ -11,19 +11,41 @@ pub const REPORTS: &str = "/peers";
 #[derive(Clone, Debug)]
 pub struct Peers(Vec<Address>);
 
+/// Splits a list as people type it: at commas and white space, without empty items.
+#[must_use]
+pub fn split(given: &[String]) -> Vec<String> {
+    let items = given.iter().flat_map(|text| text.split(|c: char| c == ',' || c.is_whitespace()));
+    items.filter(|item| !item.is_empty()).map(String::from).collect()
+}
+
+fn spell(address: &Address) -> String {
+    match address {
+        Address { tls: false, path, .. } if path == "/ws" => address.authority(),
+        _ => address.to_string(),
+    }
+}
+
 impl Peers {
+    /// Each string may hold [several](split) addresses.
+    ///
     /// # Errors
     /// What is wrong with the list.
     pub fn parse(given: &[String]) -> Result<Self, String> {
+        let given = split(given);
         if !(1..=MAX_PEERS).contains(&given.len()) {
             return Err(format!(
                 "expected 1 to {MAX_PEERS} addresses such as app1:7401, or one DNS name and port"
             ));
         }
         let mut all = Vec::new();
-        for text in given {
+        for text in &given {
             let address = text.parse::<Address>().ok().filter(|address| address.path.ends_with("/ws"));
             match address {
+                None if text.starts_with('/') => {
+                    return Err(format!(
+                        "expected host:port, not {text:?}: multiaddrs need a native build with the feature `libp2p`"
+                    ));
+                }
                 None => return Err(format!("expected host:port, such as app1:7401, not {text:?}")),
                 Some(address) if ["0.0.0.0", "::"].contains(&address.host.as_str()) => {
                     return Err(format!(
@@ -41,6 +63,12 @@ impl Peers {
     #[must_use]
     pub fn listed(&self) -> &[Address] {
         &self.0
+    }
+
+    /// Returns the list in canonical spelling. A [name](Self::name) is not resolved.
+    #[must_use]
+    pub fn configured(&self) -> Vec<String> {
+        self.0.iter().map(spell).collect()
     }
 
     /// Returns the one DNS name that stands for all instances, if there is no list.
@@ -62,13 +90,9 @@ impl Peers {
     /// Returns the instances' addresses, as every instance spells them. `ips` are those of the [name](Self::name).
     #[must_use]
     pub fn spelled(&self, ips: Vec<String>) -> Vec<String> {
-        let spell = |address: &Address| match address {
-            Address { tls: false, path, .. } if path == "/ws" => address.authority(),
-            _ => address.to_string(),
-        };
         match self.name() {
             Some(name) => ips.into_iter().map(|host| spell(&Address { host, ..name.clone() })).collect(),
-            None => self.0.iter().map(spell).collect(),
+            None => self.configured(),
         }
     }
 }
@@ -76,10 +100,11 @@ impl Peers {
 /// Returns where the instance at a [spelled](Peers::spelled) address sends its report.
 ///
 /// # Errors
-/// The address is invalid.
+/// The address is invalid, or leads through a relay.
 pub fn report_address(instance: &str) -> Result<Address, String> {
     let address: Address = instance.parse().map_err(|_| format!("{instance:?} is not an address"))?;
-    let path = format!("{}{REPORTS}/ws", address.path.strip_suffix("/ws").unwrap_or_default());
+    let base = address.path.strip_suffix("/ws").ok_or("its path does not end in /ws")?;
+    let path = format!("{base}{REPORTS}/ws");
     Ok(Address { path, ..address })
 }
 
@@ -88,7 +113,16 @@ mod tests {
     use super::*;
 
     fn parse(list: &str) -> Result<Peers, String> {
-        Peers::parse(&list.split_terminator(',').map(String::from).collect::<Vec<_>>())
+        Peers::parse(&[list.to_owned()])
+    }
+
+    #[test]
+    fn accepts_a_list_as_people_type_it() {
+        for list in ["a:1,b:2,", "a:1, b:2", " a:1 b:2 ", "a:1\r\nb:2\r\n", ",a:1,,\tb:2"] {
+            assert_eq!(parse(list).unwrap().configured(), ["a:1", "b:2"], "{list}");
+        }
+        let name = Peers::parse(&["App:1".into(), String::new()]).unwrap();
+        assert_eq!((name.size(3), name.configured()), (3, vec!["app:1".into()]));
     }
 
     #[test]
@@ -117,7 +151,9 @@ mod tests {
     fn refuses_invalid_lists() {
         for (list, why) in [
             ("", "1 to 256"),
+            (" ,", "1 to 256"),
             ("app", "host:port"),
+            ("/ip4/10.0.0.1/tcp/1", "libp2p"),
             ("a:1,A:1", "twice"),
             ("0.0.0.0:1", "listen"),
             ("a:1/x", "host:port"),

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use paxoskv_core::instance::{self, Plan, Record, State};
 use paxoskv_core::{Cluster, Error, Seat, Settings};
-use paxoskv_transport_ws::peers::{Peers, report_address};
+use paxoskv_transport_ws::peers::{Peers, report_address, split};
 use paxoskv_transport_ws::{Server, Tls, WsConfig};
 use tokio::net::TcpListener;
 use tracing::Instrument;
@@ -86,7 +86,7 @@ impl NativeBuilder {
                 "`peers` cannot be used with `{option}`: remove one of them"
             )));
         }
-        let mut peers = self.peers.clone().unwrap_or_default();
+        let mut peers = split(self.peers.as_deref().unwrap_or_default());
         if self.certificate.is_some() || self.ca_file.is_some() {
             peers.iter_mut().for_each(default_to_tls);
         }
