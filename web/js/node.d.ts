@@ -7,6 +7,7 @@ export interface InstanceOptions extends CallOptions {
   /**
    * The instances' addresses, as `host:port`, or one DNS name that resolves to all of them. A single IP address or
    * `localhost` gives a cluster of one. The instance listens on the first that it can bind, or else is an observer.
+   * A string may have several, separated by commas or white space.
    */
   peers: string | readonly string[];
   /** Authenticates and encrypts the links. Required for any address but loopback; use at least 16 random bytes. */
@@ -19,6 +20,14 @@ export interface InstanceOptions extends CallOptions {
   listen?: string | undefined;
   /** The number of seats of a new cluster. Default: 3. A shorter list of peers gives fewer. */
   clusterSize?: number | undefined;
+  /**
+   * Lets the seats follow the instances, for `memory` and for directories that go with their containers. The cluster
+   * shrinks to one seat if an instance leaves without a spare, and grows to `clusterSize` when instances return. Until
+   * then, a crash of that seat's instance can lose all data.
+   */
+  elastic?: boolean | undefined;
+  /** Never creates a cluster. If the data is missing, as when a volume is not mounted, the instance waits. */
+  noBootstrap?: boolean | undefined;
   /** A seat that is absent this long goes to a spare. Default: 10 s. */
   autoReplace?: Milliseconds | undefined;
   /** An instance's locks pass on once a quorum has had no contact with it for this long. Default: 8 s. */
@@ -41,8 +50,8 @@ export interface InstanceOptions extends CallOptions {
   /** Makes open watches throw `Closed` after `leave()`. */
   throwOnLeave?: boolean | undefined;
   /**
-   * The `timeout` of calls that name none. `timeout: Infinity` lifts it. It does not apply to watches, or to waiting
-   * for a lock, a leadership or a value.
+   * The `timeout` of calls that name none. `timeout: Infinity` lifts it. It does not apply to watches, to `ready`
+   * and `recover`, or to waiting for a lock, a leadership or a value.
    */
   defaultTimeout?: Milliseconds | undefined;
   /**
@@ -50,6 +59,26 @@ export interface InstanceOptions extends CallOptions {
    * the process, unless the application has its own listener for it. Only for the main thread.
    */
   leaveOnSignal?: boolean | Milliseconds | undefined;
+}
+
+/** For `recover`. */
+export interface RecoverOptions extends TimedOptions {
+  /** Accepts the risks. Without it, `recover` changes nothing, and rejects with its plan as the message. */
+  confirm?: boolean | undefined;
+}
+
+/** What a recovery was made from. */
+export interface Recovery {
+  /** The number of instances that answered. */
+  instances: number;
+  /** The number of seats whose stores survived. */
+  seats: number;
+  /** The number of seats of the old cluster, or 0 if that is unknown. */
+  clusterSize: number;
+  /** The number of stores, of seats and spares, that had caught up at some time. */
+  copies: number;
+  /** Who survived and what may be lost, for people to read. */
+  summary: string;
 }
 
 /** A member of the cluster. Its calls are the same whether it holds a seat, is a spare or only observes. */
@@ -61,6 +90,14 @@ export interface Instance extends Cluster {
    * before the next instance stops. Other calls need no such wait: they block until there is a quorum.
    */
   ready(options?: TimedOptions): Promise<void>;
+  /**
+   * Makes a new cluster from the running instances, after the stores of a quorum were lost. Recent writes may be lost,
+   * and an old quorum that is only unreachable keeps running. Resolves once the new cluster has a quorum. Every
+   * instance keeps its handle, but loses its sessions and locks.
+   *
+   * Rejects with `InvalidArgument` while there is a quorum, and without `confirm: true`.
+   */
+  recover(options?: RecoverOptions): Promise<Recovery>;
   /**
    * Releases this instance's locks, and gives its seat to a spare if one has caught up. The process can then exit. On
    * `SIGTERM`, call it with `drain`, or join with `leaveOnSignal`.

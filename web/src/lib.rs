@@ -75,7 +75,7 @@ mod start;
 mod webrtc;
 
 #[cfg(all(target_family = "wasm", feature = "node", not(feature = "library")))]
-pub use instance::{Handle, Instance, new_record, read_record};
+pub use instance::{Handle, Instance, Recovery, new_record, read_record};
 #[cfg(all(target_family = "wasm", feature = "ws", not(feature = "library")))]
 pub use native::has_web_sockets;
 #[cfg(all(target_family = "wasm", feature = "libp2p", not(feature = "library")))]

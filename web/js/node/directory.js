@@ -7,9 +7,11 @@ import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 
 import { decode } from "../common/decode.js";
-import { messageOf } from "../common/errors.js";
+import { ignore, messageOf } from "../common/errors.js";
 import { toError } from "../member/calls.js";
+import { Files } from "../storage/files.js";
 import { DIRECTORY_MODE, FILE_MODE } from "../storage/private_files.js";
+import { checksum } from "./checksum.js";
 import { locksExclusively, tryLock } from "./directory_lock.js";
 import { newRecord, readRecord } from "./glue.js";
 
@@ -17,6 +19,8 @@ import { newRecord, readRecord } from "./glue.js";
 /** @typedef {{ directory: Directory, record: Uint8Array }} Opened */
 
 const [RECORD, STORE, OLD_STORE, COPIED] = ["instance", "store", "unused", "refused-copy"];
+/** A store that is to replace `STORE`: while it is written, and once it is complete. */
+const [PARTIAL_STORE, NEXT_STORE] = ["next.part", "next"];
 const NATIVE_STORE = /^store(-\d+-\d+\.\w+|\.redb)$/;
 
 /** The same as that of native nodes. */
@@ -69,9 +73,12 @@ export class Directory {
     try {
       const [directory, stored] = [new Directory(path, lock), await read(path)];
       if (stored && stored.cluster !== cluster) return await lock.release().then(() => undefined);
+      await directory.#finishReplacing();
       directory.#check(Boolean(stored));
       directory.isExclusive = await locksExclusively(path);
-      const record = stored?.bytes ?? firstRecord(cluster, await hasNativeData(dirname(path), cluster));
+      const onlyJoins = !stored && (await hasNativeData(dirname(path), cluster));
+      if (!onlyJoins) await warnOfNativeStores(dirname(path));
+      const record = stored?.bytes ?? firstRecord(cluster, onlyJoins);
       if (!stored) await directory.save(record);
       return { directory, record };
     } catch (error) {
@@ -126,6 +133,30 @@ export class Directory {
     await syncNames(this.#path);
   }
 
+  /** @returns {Promise<Uint8Array[]>} The store's log entries. */
+  async readStore() {
+    return existsSync(this.store) ? withFiles(this.store, (files) => files.read()) : [];
+  }
+
+  /** The rename to `NEXT_STORE` commits it, so a crash leaves either the old store or the new one. */
+  async replaceStore(/** @type {Uint8Array[]} */ entries) {
+    const partial = join(this.#path, PARTIAL_STORE);
+    await this.#finishReplacing();
+    await withFiles(partial, (files) => files.write(entries, true));
+    await rename(partial, join(this.#path, NEXT_STORE));
+    await syncNames(this.#path);
+    await this.#finishReplacing();
+  }
+
+  /** Drops a replacement that was not committed, and completes one that was. It is safe to interrupt and repeat. */
+  async #finishReplacing() {
+    await rm(join(this.#path, PARTIAL_STORE), { recursive: true, force: true });
+    if (!existsSync(join(this.#path, NEXT_STORE))) return;
+    await this.discardStore();
+    await rename(join(this.#path, NEXT_STORE), this.store);
+    await syncNames(this.#path);
+  }
+
   close() {
     return this.#lock.release();
   }
@@ -134,6 +165,17 @@ export class Directory {
   async #write(name, bytes) {
     const file = await open(join(this.#path, name), "w", FILE_MODE);
     await file.writeFile(bytes).then(() => file.sync()).finally(() => file.close());
+  }
+}
+
+/** @type {<T>(store: string, work: (files: Files) => Promise<T>) => Promise<T>} Creates the store if it is missing. */
+async function withFiles(store, work) {
+  const files = new Files(store, checksum);
+  try {
+    await files.open();
+    return await work(files);
+  } finally {
+    files.close();
   }
 }
 
@@ -165,6 +207,20 @@ async function hasNativeData(parent, cluster) {
     }
   }
   return false;
+}
+
+/** Names the stores that no instance has adopted, as after `paxoskv restore`. Their cluster's name is unknown here. */
+async function warnOfNativeStores(/** @type {string} */ parent) {
+  const numbered = (await readdir(parent)).filter((name) => /^(node-)?\d+$/.test(name));
+  for (const name of ["", ...numbered]) {
+    const names = (await readdir(join(parent, name)).catch(ignore)) ?? [];
+    const isAdopted = names.includes(RECORD) && !name.startsWith("node-");
+    if (isAdopted || !names.some((file) => NATIVE_STORE.test(file))) continue;
+    console.warn(
+      `paxoskv: ${join(parent, name)} has the store of a native node, which this instance does not use: if it was ` +
+        "restored, start a native instance on it, and give the other instances empty directories",
+    );
+  }
 }
 
 /** Also makes the names of the new directories durable. */

@@ -16,11 +16,18 @@ export interface Node {
   isCopied(): boolean;
 }
 
+export interface Recovery {
+  plan(): Uint8Array;
+  run(): Call;
+  free(): void;
+}
+
 export class Instance {
   constructor(peers: string[], size: number, setup: object, clock: object);
   peers(): Uint8Array;
   accept(socket: object): void;
   run(io: object, client: Handle, entropy: Uint8Array): Call;
+  planRecovery(): Call;
   free(): void;
 }
 

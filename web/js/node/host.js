@@ -1,4 +1,4 @@
-// An instance's network and disk, for `src/instance.rs`. It takes the place of a spare in `member/tab.js`: the node for
+// An instance's network and disk, for `src/instance/`. It takes the place of a spare in `member/tab.js`: the node for
 // calls has no seat, and this runs the node with the store beside it.
 
 import { clock } from "../common/clock.js";
@@ -6,22 +6,25 @@ import { decode } from "../common/decode.js";
 import { PaxosError, ignore, messageOf } from "../common/errors.js";
 import { settle, toError } from "../member/calls.js";
 import { Node } from "../member/node.js";
-import { volatile } from "../storage/stores.js";
 import { bindGiven, bindListed } from "./binding.js";
 import { checksum } from "./checksum.js";
 import { Directory, defaultParent, firstRecord } from "./directory.js";
 import { Instance } from "./glue.js";
 import { lookup } from "./lookup.js";
+import { Memory } from "./memory.js";
 import { Server } from "./server.js";
 
 /** @import { Tab } from "../member/tab.js" */
-/** @typedef {{ peers: string[], listen?: string, data?: string, memory?: boolean, clusterSize: number }} Options */
+/** @typedef {import("../node.js").InstanceOptions & { peers: string[], clusterSize: number }} Options */
 
 /** The default of the core's `max_frame`, and what encryption may add to a frame, in bytes. */
 const [FRAME, OVERHEAD] = [4 << 20, 64 << 10];
 
 /** How often the node is checked for being a copy, in milliseconds. It may stay up for long to notify the seats. */
 const COPY_INTERVAL = 1000;
+
+/** For `/readyz`, between the loss of a quorum and the core's report of the cause. */
+const QUORUM = "a quorum: start the missing instances";
 
 /** @param {Node} node */
 const coreOf = (node) => /** @type {import("./glue.js").Node} */ (/** @type {unknown} */ (node.core));
@@ -45,8 +48,7 @@ export class Host {
   #directory;
   /** @type {Uint8Array | undefined} The record that `prepare` has found, until the core takes it. */
   #record;
-  /** @type {import("../types/hooks.js").StorageHook | undefined} */
-  #memory;
+  #memory = new Memory();
   /** Whether `/readyz` needs only a quorum. */
   #hasJoined = false;
   /** @type {unknown} Why the node with the store has ended last, or could not start. */
@@ -59,8 +61,9 @@ export class Host {
   constructor(plan, options) {
     this.#plan = plan;
     this.#options = options;
+    const { peers, clusterSize, elastic, noBootstrap } = options;
     try {
-      this.#instance = new Instance(options.peers, options.clusterSize, plan.setup, clock);
+      this.#instance = new Instance(peers, clusterSize, { ...plan.setup, elastic, noBootstrap }, clock);
     } catch (thrown) {
       throw toError(thrown);
     }
@@ -110,6 +113,8 @@ export class Host {
       const entropy = crypto.getRandomValues(new Uint8Array(32));
       await settle(() => this.#instance.run(this, coreOf(tab.node).handle(), entropy));
     } catch (error) {
+      // A tab keeps its first reason for leaving, so a failed hand-over would go unnoticed.
+      if (tab.leaving.aborted) this.warn(`this instance did not leave cleanly: ${messageOf(this.#failure ?? error)}`);
       tab.leave(this.#failure ?? error);
     } finally {
       clearInterval(watch);
@@ -117,6 +122,10 @@ export class Host {
     }
     // Unless a call is waiting, the application would not learn that its instance has failed.
     if (!tab.hasQuit) this.warn(`this instance has stopped: ${messageOf(tab.leaving.reason)}`);
+  }
+
+  planRecovery() {
+    return this.#instance.planRecovery();
   }
 
   /** Frees the directory before the port, or the instance that takes the port would make a new directory. */
@@ -142,7 +151,8 @@ export class Host {
     const isUp = (/** @type {{ state: string }} */ { state }) => ["self", "connected"].includes(state);
     const status = `[quorum:${quorum ? "yes" : "no"}] ${seats.filter(isUp).length} of ${clusterSize} seats`;
     if (this.#tab?.leaving.aborted) return [503, `${status}: this instance is leaving`];
-    return this.#hasJoined && quorum ? [200, status] : [503, `${status}: not ready`];
+    if (this.#hasJoined && quorum) return [200, status];
+    return [503, `${status}: waiting for ${this.waitsFor ?? (quorum ? "this instance to start" : QUORUM)}`];
   }
 
   async #markIfCopied() {
@@ -163,14 +173,22 @@ export class Host {
   }
 
   async discardStore() {
-    this.#memory = undefined;
-    await this.#directory?.discardStore();
+    await (this.#directory ?? this.#memory).discardStore();
+  }
+
+  async readStore() {
+    return (this.#directory ?? this.#memory).readStore();
+  }
+
+  /** @param {Uint8Array[]} entries */
+  async replaceStore(entries) {
+    await (this.#directory ?? this.#memory).replaceStore(entries);
   }
 
   /** @type {(seat: number, size: number | undefined) => Promise<void>} */
   async start(seat, size) {
     const tab = /** @type {Tab} */ (this.#tab);
-    const store = this.#directory ? undefined : (this.#memory ??= inMemory());
+    const store = this.#directory ? undefined : this.#memory.hook;
     const wasm = { ...this.#plan.wasm, checksum };
     const [data, ownsData] = [this.#directory?.store, this.#directory?.isExclusive];
     const plan = { ...this.#plan, wasm, size, isSpare: size === undefined, data, ownsData, store };
@@ -214,24 +232,4 @@ export class Host {
   warn(text) {
     console.warn(`paxoskv: ${text}`);
   }
-}
-
-/**
- * A store that outlasts its node, which restarts when it gets a seat.
- *
- * @returns {import("../types/hooks.js").StorageHook}
- */
-function inMemory() {
-  /** @type {Uint8Array[]} */
-  let log = [];
-  let opening = 0;
-  return (context) => ({
-    open: () => ++opening,
-    read: () => log,
-    async write(entries, replace) {
-      if (replace) log = [];
-      for (const entry of entries) log.push(entry);
-      await (await volatile(context)).write(entries, replace);
-    },
-  });
 }

@@ -13,11 +13,12 @@ import { SIZE, makePlan } from "../member/plan.js";
 import { start } from "../member/start.js";
 import * as wasm from "./glue.js";
 import { Host } from "./host.js";
+import { recover } from "./recovery.js";
 import { leaveOnSignal } from "./signals.js";
 
 const OPTIONS =
   "peers secret data memory listen clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
-  "maxValue quota throwOnLeave leaveOnSignal defaultTimeout timeout signal";
+  "maxValue quota elastic noBootstrap throwOnLeave leaveOnSignal defaultTimeout timeout signal";
 
 /** In bytes. Rewriting a larger store could block the event loop for longer than its locks survive. */
 const MAX_DEFAULT_QUOTA = 64 << 20;
@@ -28,7 +29,15 @@ const DRAIN = 10_000;
 /** @param {unknown} value */
 const isText = (value) => typeof value === "string";
 
+const FLAG = {
+  expected: "true or false",
+  read: (/** @type {unknown} */ value) => (typeof value === "boolean" ? value : undefined),
+};
+
 const KINDS = {
+  elastic: FLAG,
+  noBootstrap: FLAG,
+  confirm: FLAG,
   peers: {
     expected: "an array of addresses such as app1:7401, or one DNS name and port",
     read: (/** @type {unknown} */ peers) => ([peers].flat().every(isText) ? [peers].flat() : undefined),
@@ -68,6 +77,12 @@ class Instance extends Cluster {
     await clock.within(timeout, late, (/** @type {AbortSignal} */ over) => tab.changes.until(isOver, signal, over));
     tab.leaving.throwIfAborted();
   }
+
+  /** @param {import("../node.js").RecoverOptions} [options] */
+  async recover(options) {
+    const tab = tabOf(this);
+    return recover(tab, this.#host, read("recover", options, "confirm timeout signal", KINDS)).catch(tab.fail);
+  }
 }
 
 /** @type {(name: string, given: import("../node.js").InstanceOptions) => Promise<object>} */
@@ -105,6 +120,9 @@ function drainOnSignal(instance, time) {
 function readOptions(given) {
   const options = { clusterSize: SIZE, ...read("join", given, OPTIONS, KINDS) };
   if (!options.peers) throw invalid(`options.peers: expected ${KINDS.peers.expected}`);
+  if (/(^|[\s,])\//.test(options.peers.join())) {
+    throw invalid("options.peers: multiaddresses need a native node; list WebSocket addresses, such as app1:7401");
+  }
   if (options.memory && options.data !== undefined) throw invalid("options.data: cannot be used with `memory`");
   if (options.data === "") throw invalid("options.data: expected a directory");
   if (typeof options.leaveOnSignal === "number" && !isMainThread) {

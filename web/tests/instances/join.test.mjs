@@ -9,7 +9,7 @@ import { join } from "../../pkg/node.js";
 import { checksum } from "../../pkg/node/checksum.js";
 import * as wasm from "../../pkg/node/glue.js";
 import { join as joinTabs } from "../../pkg/paxoskv.js";
-import { settings } from "./support.mjs";
+import { readyz, settings, until } from "./support.mjs";
 
 const LIMIT = { timeout: 120_000 };
 
@@ -28,6 +28,9 @@ test("wrong options name their remedy", LIMIT, async (t) => {
     [{ peers: undefined }, "InvalidArgument", /options.peers: expected an array/],
     [{ peers: [] }, "InvalidArgument", /1 to 256 addresses/],
     [{ peers: ["app1"] }, "InvalidArgument", /expected host:port/],
+    [{ peers: "app1:7401, /ip4/127.0.0.1/tcp/7411" }, "InvalidArgument", /multiaddresses need a native node/],
+    [{ elastic: "yes" }, "InvalidArgument", /options.elastic: expected true or false/],
+    [{ noBootstrap: 1 }, "InvalidArgument", /options.noBootstrap: expected true or false/],
     [{ peers: ["192.0.2.1:7401"], secret: undefined }, "InvalidArgument", /options.secret: required/],
     [{ listen: "0.0.0.0:0", secret: undefined }, "InvalidArgument", /options.secret: required/],
     [{ listen: "7401" }, "InvalidArgument", /options.listen: expected host:port/],
@@ -45,10 +48,12 @@ test("wrong options name their remedy", LIMIT, async (t) => {
 test("a waiting instance names who is missing", LIMIT, async (t) => {
   const options = await settings();
   const warned = new Promise((resolve) => t.mock.method(console, "warn", resolve));
-  const [cluster] = await start(t, options, 2);
-  assert.match(await warned, new RegExp(`waiting for ${options.peers[2]} \\(.*ECONNREFUSED`));
+  const [cluster] = await start(t, { ...options, peers: ` ${options.peers.join(",\n")}, ` }, 2);
+  const missing = new RegExp(`waiting for ${options.peers[2]} \\(.*ECONNREFUSED`);
+  assert.match(await warned, missing);
   await assert.rejects(cluster.ready({ timeout: 0 }), { code: "Timeout" });
-  assert.equal((await fetch(`http://${cluster.address}/readyz`)).status, 503);
+  await until(t, async () => missing.test(await readyz(cluster)));
+  assert.match(await readyz(cluster), /^503 /);
   const waiting = assert.rejects(cluster.ready(), { code: "Closed" });
   await cluster.leave();
   await waiting;
@@ -90,6 +95,31 @@ test("the data of a native node is not replaced by an empty cluster", LIMIT, asy
   const [cluster] = await start(t, options);
   await Promise.race([waits, cluster.ready()]);
   assert.match(warnings.join(), /has the data of a native node.*waiting for a link to a seat/);
+});
+
+test("a restored store is named if the instance already has a directory", LIMIT, async (t) => {
+  const options = await settings(1);
+  await (await join("jobs", options)).leave();
+  await mkdir(`${options.data}/1`);
+  await writeFile(`${options.data}/1/store-000001-000001.log`, "");
+  const { mock } = t.mock.method(console, "warn", () => {});
+  await start(t, options);
+  assert(mock.calls[0].arguments[0].includes(`${options.data}/1 has the store of a native node`));
+});
+
+test("noBootstrap creates no cluster, but resumes one", LIMIT, async (t) => {
+  const options = await settings(1);
+  const warned = new Promise((resolve) => t.mock.method(console, "warn", resolve));
+  const [waiting] = await start(t, { ...options, noBootstrap: true });
+  assert.match(await warned, /waiting for .*bootstrap/i);
+  assert.match(await readyz(waiting), /^503 .*waiting for .*bootstrap/i);
+  await waiting.leave();
+
+  const [creator] = await start(t, options);
+  await creator.put("kept", 1);
+  await creator.leave();
+  const [resumed] = await start(t, { ...options, noBootstrap: true });
+  assert.equal((await resumed.get("kept")).value, 1);
 });
 
 test("unlisted instances on a wildcard address link to each other as seats", LIMIT, async (t) => {
@@ -148,4 +178,7 @@ test("leaving rejects an update whose function hangs, and a wait for readiness",
 
 test("the entry for tabs points to this one", async () => {
   await assert.rejects(joinTabs("demo"), { message: /import "paxoskv\/node"/ });
+  for (const option of ["elastic", "noBootstrap"]) {
+    await assert.rejects(joinTabs("demo", { [option]: true }), { code: "InvalidArgument", message: /not an option/ });
+  }
 });

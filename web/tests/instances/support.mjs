@@ -6,6 +6,7 @@ import { rmSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 const path = (name) => fileURLToPath(new URL(name, import.meta.url));
@@ -27,6 +28,17 @@ export async function settings(count = 3) {
   const network = `127.${1 + (process.pid % 250)}.${Math.floor(process.pid / 250) % 250}`;
   const peers = Array.from({ length: count }, () => `${network}.${100 + ++lastHost}:7401`);
   return { peers, data, secret: "what nobody else knows" };
+}
+
+/** Polls until `holds` returns true, or the test has ended. */
+export async function until(t, holds) {
+  while (!(await holds())) await sleep(50, undefined, { signal: t.signal });
+}
+
+/** The status and the text of an instance's `/readyz`. */
+export async function readyz({ address }) {
+  const response = await fetch(`http://${address}/readyz`);
+  return `${response.status} ${await response.text()}`;
 }
 
 /** Runs `instance.mjs`. `ask` sends it a command, and resolves to its answer. */

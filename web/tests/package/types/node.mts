@@ -69,6 +69,14 @@ export async function limit(entries: [typeof lite, typeof http, typeof webrtc]) 
   return entries[1].connect("/", { defaultTimeout: 1000 });
 }
 
+export async function recoverInstance() {
+  const cluster = await node.join("jobs", { peers: "app1:7401, app2:7401", elastic: true, noBootstrap: true });
+  // @ts-expect-error only instances are elastic
+  await ws.join("jobs", { elastic: true });
+  const { instances, seats, clusterSize, copies, summary } = await cluster.recover({ confirm: true, timeout: 1000 });
+  return [instances + seats + clusterSize + copies, summary.trim()];
+}
+
 export async function useInstance() {
   // @ts-expect-error an instance needs its peers
   await node.join("jobs", { secret: process.env.SECRET });

@@ -1,0 +1,94 @@
+//! An instance's store and nodes.
+
+use std::pin::pin;
+use std::rc::Rc;
+
+use futures::StreamExt;
+use futures::future::{Either, select};
+use js_sys::{Array, Uint8Array};
+use paxoskv_core::instance::{self, Record, State};
+use paxoskv_core::storage::Record as StoreRecord;
+use paxoskv_core::{Cluster, Error, Seat};
+use wasm_bindgen::prelude::*;
+
+use super::Handle;
+use super::io::{Io, done, storage};
+use crate::entries::{self, Records};
+
+pub(super) struct Running {
+    pub(super) handle: Handle,
+    pub(super) io: Rc<Io>,
+}
+
+impl instance::Node for Running {
+    fn cluster(&self) -> &Cluster {
+        &self.handle.cluster
+    }
+
+    fn dial(&self, addresses: &[String]) {
+        self.handle.remote.dial(addresses);
+    }
+
+    /// JavaScript knows the reason for anything but a refusal.
+    async fn ended(&self) -> Error {
+        let closed = self.handle.cluster.statuses().for_each(|_| async {});
+        match select(pin!(self.handle.cluster.refused()), pin!(closed)).await {
+            Either::Left((refusal, _)) => refusal,
+            Either::Right(_) => Error::Closed,
+        }
+    }
+
+    async fn stop(&self) {
+        done(self.io.stop()).await.ok();
+    }
+}
+
+pub(super) struct Host {
+    pub(super) io: Rc<Io>,
+}
+
+impl instance::Host for Host {
+    type Node = Running;
+
+    async fn open(&mut self) -> Result<Option<Record>, Error> {
+        let record = done(self.io.open()).await.map_err(storage)?;
+        let decode = || Record::decode(&Uint8Array::new(&record).to_vec()).map_err(storage);
+        (!record.is_undefined()).then(decode).transpose()
+    }
+
+    async fn save(&mut self, record: &Record) -> Result<(), Error> {
+        done(self.io.save(record.encode())).await.map(drop).map_err(storage)
+    }
+
+    async fn discard_store(&mut self) -> Result<(), Error> {
+        done(self.io.discard_store()).await.map(drop).map_err(storage)
+    }
+
+    async fn read_store(&mut self) -> Result<Vec<StoreRecord>, Error> {
+        let mut records = Records::default();
+        for entry in done(self.io.read_store()).await.map_err(storage)?.unchecked_into::<Array>() {
+            records
+                .apply(&entry.unchecked_into::<Uint8Array>().to_vec())
+                .ok_or_else(|| storage("this instance's store has an unknown format".into()))?;
+        }
+        Ok(records.into_vec())
+    }
+
+    async fn replace_store(&mut self, records: Vec<StoreRecord>) -> Result<(), Error> {
+        let entries = entries::write(&records, &[]).into_iter().map(|entry| Uint8Array::from(&entry[..]));
+        done(self.io.replace_store(entries.collect())).await.map(drop).map_err(storage)
+    }
+
+    async fn start(&mut self, seat: Seat, size: Option<u8>) -> Result<Running, Error> {
+        done(self.io.start(seat.get(), size)).await.map_err(storage)?;
+        Ok(Running { handle: self.io.running(), io: Rc::clone(&self.io) })
+    }
+
+    fn show(&self, state: &State) {
+        self.io.show(state.seat.map(Seat::get), state.is_ready, state.has_joined, state.waits_for.clone());
+    }
+
+    fn warn(&self, text: &str) {
+        self.io.warn(text);
+    }
+}
