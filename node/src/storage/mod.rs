@@ -23,6 +23,7 @@
 //! | `disk` | The file system interface and the directory lock |
 //! | `direct` | Bypassing the page cache |
 //! | `aside` | Moving a store aside |
+//! | `replace` | Replacing a store atomically |
 //! | `restore` | Marking an unfinished restore |
 //! | `convert` | Converting the redb stores of earlier releases |
 
@@ -39,6 +40,7 @@ mod names;
 mod read;
 #[cfg(feature = "_ws")]
 mod record_file;
+mod replace;
 mod replay;
 mod restore;
 mod segment;
@@ -165,8 +167,8 @@ impl LogStorage {
             Ok(entries) => entries.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned()),
             Err(error) => return error.kind() != std::io::ErrorKind::NotFound,
         };
-        names.any(|name| names::Name::parse(&name).is_some() || name == OLD)
-            && aside::under_way(dir).is_none()
+        let has_files = names.any(|name| names::Name::parse(&name).is_some() || name == OLD);
+        has_files && aside::under_way(dir).is_none() || replace::is_under_way(dir)
     }
 
     /// Returns whether the disk of `dir` is too full for a store to open. Always `false` on Windows.
@@ -174,7 +176,8 @@ impl LogStorage {
         space::Space::of(dir).is_full()
     }
 
-    /// Reads all records of the store in `dir` without modifying it.
+    /// Reads all records of the store in `dir` without modifying it. If a crash has interrupted a recovery, the new
+    /// store's files are moved into place first.
     ///
     /// # Errors
     ///
@@ -185,6 +188,7 @@ impl LogStorage {
             return Err(StorageError::Failed(format!("there is no store in {}", dir.display())));
         }
         let folder = disk::Folder::open_to_read(dir)?;
+        replace::finish(dir)?;
         let names = disk::Disk::names(&folder)
             .map_err(|error| read::failed("read", &dir.display().to_string(), &error))?;
         if names.iter().any(|name| name == OLD) {
@@ -206,6 +210,7 @@ impl LogStorage {
     /// be moved.
     pub fn set_aside(dir: &Path, why: Aside) -> Result<(), StorageError> {
         let _locked = disk::Folder::open_to_read(dir)?;
+        replace::finish(dir)?;
         why.begin(dir)?;
         aside::finish(dir)
     }

@@ -70,6 +70,7 @@ impl Worker {
     pub(super) fn start(path: &Path) -> Result<Self, StorageError> {
         let folder = Folder::open(path)?;
         super::aside::finish(path)?;
+        super::replace::finish(path)?;
         convert(&folder, path)?;
         let shortage = Arc::clone(&folder.shortage);
         let whole_disk_quota = file_system(path).unwrap_or(Space::UNLIMITED).quota();

@@ -7,6 +7,7 @@
 mod cli;
 mod faults;
 mod http;
+mod instances;
 mod integrations;
 mod membership;
 mod operations;

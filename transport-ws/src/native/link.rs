@@ -1,7 +1,6 @@
 //! Runs the handshake and the link over a WebSocket.
 
 use futures::StreamExt;
-use paxoskv_links::frames::{FrameReader, Incoming};
 use paxoskv_links::handshake::{Established, MAX_MESSAGE};
 use paxoskv_links::link::{carry, shake_hands};
 use paxoskv_links::{Failure, LinkEnd};
@@ -34,10 +33,10 @@ pub(super) async fn establish(
 }
 
 impl Ready {
-    /// Reads one frame, and drops the connection.
-    pub(super) async fn first_frame(self, hub: &Hub) -> Incoming {
-        let opener = self.established.outcome.map(|(_, opener)| opener);
-        Frames { socket: self.socket, sealer: None, opener, max_frame: hub.settings().max_frame }.read().await
+    /// For an exchange that needs no link.
+    pub(super) fn into_frames(self, hub: &Hub) -> Frames<Socket> {
+        let (sealer, opener) = self.established.outcome.unzip();
+        Frames { socket: self.socket, sealer, opener, max_frame: hub.settings().max_frame }
     }
 }
 

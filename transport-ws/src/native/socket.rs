@@ -12,7 +12,7 @@ use paxoskv_links::{CloseCode, Goodbye};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::timeout;
 use tokio_tungstenite::WebSocketStream;
-use tokio_tungstenite::tungstenite::error::{CapacityError, Error};
+use tokio_tungstenite::tungstenite::error::{CapacityError, Error, ProtocolError};
 use tokio_tungstenite::tungstenite::protocol::{CloseFrame, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Bytes, Message};
 
@@ -155,6 +155,8 @@ fn failed(error: &Error) -> Incoming {
         Error::Capacity(CapacityError::MessageTooLong { size, max_size }) => {
             Incoming::Invalid(Goodbye::new(CloseCode::TooBig, too_long(*size, *max_size)))
         }
+        // The peer has exited, or dropped the connection.
+        Error::Protocol(ProtocolError::ResetWithoutClosingHandshake) => Incoming::Broken(broke(error)),
         Error::Capacity(_) | Error::Protocol(_) | Error::Utf8(_) => {
             Incoming::Invalid(Goodbye::faulty(format!("invalid WebSocket traffic: {error}")))
         }

@@ -3,7 +3,6 @@
 //! Links and metrics go to the node with the store. The HTTP API and the application's routes go to the observer, so
 //! that their streams outlast a change of seat.
 
-use std::future::poll_fn;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use axum::Router;
@@ -13,27 +12,27 @@ use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any_service;
 use futures::{FutureExt, StreamExt};
-use paxoskv_core::transport::{CloseReason, Event};
-use paxoskv_core::{Cluster, Status, Transport, instance};
+use paxoskv_core::instance::{self, Responder};
+use paxoskv_core::{Cluster, Status, Transport};
 use paxoskv_transport_ws::peers::REPORTS;
-use paxoskv_transport_ws::{Fetcher, Guard, Server, Tls, WsConfig, WsTransport};
+use paxoskv_transport_ws::{Guard, Server, WsTransport};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use tracing::Instrument;
 
+use crate::native::NativeNode;
 use crate::native::server::refused;
-use crate::native::{NativeNode, StartError};
+use crate::timer::TokioTimer;
 
 pub(super) struct Front {
-    pub(super) fetcher: Fetcher,
+    pub(super) responder: Responder,
     guard: Guard,
     /// Whether it serves `/healthz` and `/readyz`.
     has_probes: bool,
     client: Backend,
     /// The latest node with the store, which may have stopped.
     node: Mutex<Option<Backend>>,
-    /// `None` until the core has set one.
-    report: watch::Sender<Option<Vec<u8>>>,
     reports: Router,
     state: watch::Sender<instance::State>,
     tasks: Mutex<JoinSet<()>>,
@@ -67,27 +66,31 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Front {
+    /// `transport` and its routes carry the reports.
     pub(super) fn new(
         client: &NativeNode,
-        links: WsConfig,
-        tls: Tls,
+        transport: WsTransport,
+        reports: Router,
         has_probes: bool,
-    ) -> Result<Arc<Self>, StartError> {
-        let (transport, reports) = WsTransport::with_tls(links, tls)?;
-        let (fetcher, guard, report) = (transport.fetcher(), transport.guard(), watch::Sender::new(None));
-        let mut tasks = JoinSet::new();
-        tasks.spawn(send_reports(transport, report.subscribe()));
-        Ok(Arc::new(Self {
-            fetcher,
-            guard,
+    ) -> Arc<Self> {
+        let front = Arc::new(Self {
+            responder: Responder::default(),
+            guard: transport.guard(),
             has_probes,
             client: Backend::of(client),
             node: Mutex::default(),
-            report,
             reports,
             state: watch::Sender::default(),
-            tasks: Mutex::new(tasks),
-        }))
+            tasks: Mutex::default(),
+        });
+        front.respond_on(transport);
+        front
+    }
+
+    pub(super) fn respond_on(&self, transport: impl Transport + Send + 'static) {
+        let responder = self.responder.clone();
+        let responding = async move { match responder.serve(transport, TokioTimer::new()).await {} };
+        lock(&self.tasks).spawn(responding.in_current_span());
     }
 
     pub(super) fn serve(self: &Arc<Self>, server: Server, listener: TcpListener) {
@@ -103,10 +106,6 @@ impl Front {
 
     pub(super) fn route_to(&self, node: &NativeNode) {
         *lock(&self.node) = Some(Backend::of(node));
-    }
-
-    pub(super) fn answer_with(&self, report: Vec<u8>) {
-        self.report.send_replace(Some(report));
     }
 
     pub(super) fn show(&self, state: &instance::State) {
@@ -157,15 +156,5 @@ async fn dispatch(State(front): State<Arc<Front>>, request: Request) -> Response
         // The observer would wait for a seat to answer.
         None if is_probe && path == "/healthz" => "ok\n".into_response(),
         _ => front.client.clone().serve(request).await,
-    }
-}
-
-/// Sends the report on each link, and closes it.
-async fn send_reports(mut transport: WsTransport, report: watch::Receiver<Option<Vec<u8>>>) {
-    loop {
-        if let Event::Up { link, .. } = poll_fn(|cx| transport.poll_event(cx)).await {
-            report.borrow().iter().for_each(|report| transport.send(link, report.clone()));
-            transport.close(link, CloseReason::Faulty("it is starting".into()));
-        }
     }
 }

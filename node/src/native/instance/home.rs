@@ -4,10 +4,12 @@ use std::path::PathBuf;
 #[cfg(feature = "disk")]
 use std::sync::Arc;
 
+use paxoskv_core::Storage;
 use paxoskv_core::instance::Record;
 use paxoskv_core::memory::MemoryStorage;
 #[cfg(feature = "disk")]
 use paxoskv_core::storage::StorageError;
+use paxoskv_core::storage::{self, Batch};
 
 #[cfg(feature = "disk")]
 use crate::native::attempt::Attempt;
@@ -101,6 +103,34 @@ impl Home {
             return Ok(blocking(discard).await?);
         }
         *self = Self::Memory(MemoryStorage::new());
+        Ok(())
+    }
+
+    pub(super) async fn read_store(&mut self) -> Result<Vec<storage::Record>, StartError> {
+        match self {
+            Self::Memory(storage) => Ok(storage.open().await?.records),
+            #[cfg(feature = "disk")]
+            Self::Unopened(_) => Ok(Vec::new()),
+            #[cfg(feature = "disk")]
+            Self::Directory(file) => {
+                let dir = file.dir().to_owned();
+                let read =
+                    move || if LogStorage::exists(&dir) { LogStorage::read(&dir) } else { Ok(Vec::new()) };
+                Ok(blocking(read).await?)
+            }
+        }
+    }
+
+    pub(super) async fn replace_store(&mut self, records: Vec<storage::Record>) -> Result<(), StartError> {
+        #[cfg(feature = "disk")]
+        if let Some(dir) = self.path() {
+            let runtime = tokio::runtime::Handle::current();
+            return Ok(blocking(move || runtime.block_on(LogStorage::replace(&dir, records))).await?);
+        }
+        let mut storage = MemoryStorage::new();
+        let opening = storage.open().await?.opening;
+        storage.apply(Batch { opening, puts: records, removes: Vec::new() }).await?;
+        *self = Self::Memory(storage);
         Ok(())
     }
 }

@@ -3,6 +3,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `binding` | Resolving the peers, and finding an address of its own |
+//! | `network` | Requests to other instances |
 //! | `home` | Where its record and its store are kept |
 //! | `directory` | Choosing a data directory |
 //! | `front` | The server that its nodes share |
@@ -12,14 +13,15 @@ mod binding;
 mod directory;
 mod front;
 mod home;
+mod network;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use paxoskv_core::instance::{self, Plan, Record, State};
-use paxoskv_core::{Cluster, Error, Seat, Settings};
-use paxoskv_transport_ws::peers::{Peers, report_address, split};
-use paxoskv_transport_ws::{Server, Tls, WsConfig};
+use paxoskv_core::{Cluster, Error, Seat, Settings, storage};
+use paxoskv_transport_ws::peers::{Peers, split};
+use paxoskv_transport_ws::{Server, Tls, WsConfig, WsTransport};
 use tokio::net::TcpListener;
 use tracing::Instrument;
 
@@ -31,21 +33,12 @@ use super::{Keep, Listen, NativeBuilder, NativeNode, StartError, native};
 use crate::timer::TokioTimer;
 use front::Front;
 use home::Home;
+use network::Network;
 
 impl NativeBuilder {
     pub(super) async fn start_instance(mut self, attempt: &Attempt) -> Result<NativeNode, StartError> {
         let peers = self.check_peers()?;
-        if !self.has_settings {
-            self.settings = Settings::for_peers();
-        }
-        warn_of_default_times(&self.settings);
-        self.settings.auto_replace = self.settings.auto_replace.or(Settings::for_peers().auto_replace);
-        let size = self.cluster_size.unwrap_or(CLUSTER_SIZE);
-        if Seat::new(size).is_none() {
-            return Err(Error::invalid(format!("a cluster has 1 to {} seats", Seat::MAX)).into());
-        }
-        let plan =
-            Plan { size: peers.size(size), replace_after: self.settings.auto_replace.unwrap_or_default() };
+        let plan = self.plan(&peers)?;
         let names = peers.listed().iter().filter(|peer| !peer.is_ip()).map(|peer| peer.host.clone());
         self.links.allow_hosts.extend(names);
         let tls = self.load_tls().await?;
@@ -60,14 +53,39 @@ impl NativeBuilder {
         let unclaimed = attempt.guard(&client);
         let links = WsConfig { max_relays: 0, ..self.links.clone() };
         let has_probes = cfg_select! { feature = "_http" => self.http, _ => false };
-        let front = Front::new(&client, links, tls.clone(), has_probes)?;
+        let (transport, reports) = WsTransport::with_tls(links, tls.clone())?;
+        let network = Network { peers: peers.clone(), fetcher: transport.fetcher() };
+        let front = Front::new(&client, transport, reports, has_probes);
         let server = self.budget().server(tls.clone());
         let mut host = Host { options: self, peers, tls, server, front, home, address: None, record: None };
         host.record = host.try_open(listener).await?;
         let (place, front) = (host.place(), Arc::clone(&host.front));
-        let run = instance::run(host, client.clone(), TokioTimer::new(), plan, entropy()?).in_current_span();
+        let (responder, timer) = (front.responder.clone(), TokioTimer::new());
+        let run = instance::run(host, network, responder, client.clone(), timer, plan, entropy()?)
+            .in_current_span();
         unclaimed.disarm();
         Ok(client.of_instance(place, front.state(), run, async move { front.close().await }))
+    }
+
+    /// Also completes the settings.
+    fn plan(&mut self, peers: &Peers) -> Result<Plan, Error> {
+        if !self.has_settings {
+            self.settings = Settings::for_peers();
+        }
+        warn_of_default_times(&self.settings);
+        self.settings.auto_replace = self.settings.auto_replace.or(Settings::for_peers().auto_replace);
+        let wanted_size = self.cluster_size.unwrap_or(CLUSTER_SIZE);
+        if Seat::new(wanted_size).is_none() {
+            return Err(Error::invalid(format!("a cluster has 1 to {} seats", Seat::MAX)));
+        }
+        Ok(Plan {
+            size: peers.size(wanted_size),
+            wanted_size,
+            replace_after: self.settings.auto_replace.unwrap_or_default(),
+            is_elastic: false,
+            may_create: true,
+            peers: peers.configured(),
+        })
     }
 
     /// Refuses the options that an instance decides itself.
@@ -218,16 +236,12 @@ impl instance::Host for Host {
         Ok(node)
     }
 
-    async fn resolve(&self) -> Result<Vec<String>, String> {
-        binding::resolve(&self.peers).await
+    async fn read_store(&mut self) -> Result<Vec<storage::Record>, Error> {
+        self.home.read_store().await.map_err(failure)
     }
 
-    async fn ask(&self, address: &str) -> Result<Vec<u8>, String> {
-        self.front.fetcher.fetch(&report_address(address)?).await
-    }
-
-    fn answer_with(&self, report: Vec<u8>) {
-        self.front.answer_with(report);
+    async fn replace_store(&mut self, records: Vec<storage::Record>) -> Result<(), Error> {
+        self.home.replace_store(records).await.map_err(failure)
     }
 
     fn show(&self, state: &State) {
