@@ -79,6 +79,8 @@ pub fn native(cluster: impl Into<String>) -> NativeBuilder {
         no_bootstrap: false,
         #[cfg(feature = "_ws")]
         peers: None,
+        #[cfg(feature = "_ws")]
+        is_elastic: false,
         seat: None,
         stands_in: None,
         keep: Keep::Default,
@@ -138,6 +140,8 @@ pub struct NativeBuilder {
     no_bootstrap: bool,
     #[cfg(feature = "_ws")]
     peers: Option<Vec<String>>,
+    #[cfg(feature = "_ws")]
+    is_elastic: bool,
     seat: Option<u8>,
     stands_in: Option<u8>,
     keep: Keep,
@@ -196,6 +200,9 @@ impl NativeBuilder {
     }
 
     /// Forbids the node to bootstrap a cluster, so that with an empty store it waits for an existing one, of any size.
+    ///
+    /// Set it once the cluster exists, so that a volume that is not mounted cannot lead to an empty cluster. It also
+    /// applies to instances with [`peers`](Self::peers).
     pub fn no_bootstrap(mut self) -> Self {
         self.no_bootstrap = true;
         self

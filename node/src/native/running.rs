@@ -219,7 +219,8 @@ impl NativeNode {
     /// [`Cluster::leave`] does. When it returns, the node's ports and its data directory are free.
     ///
     /// With [`peers`](crate::NativeBuilder::peers), a seat first goes to a spare, if there is one. It stops trying
-    /// after 20 s.
+    /// after 20 s. With [`elastic`](crate::NativeBuilder::elastic), [`stopped`](Self::stopped) then returns
+    /// [`Error::Storage`].
     ///
     /// If the disk is stalled, the directory stays locked until the disk responds, and [`stopped`](Self::stopped)
     /// returns [`Error::Storage`].
@@ -290,7 +291,7 @@ impl NativeNode {
     ///
     /// # Errors
     /// * [`Error::Refused`] if the cluster refused the node, or [`Error::Removed`] if its store lost its seat.
-    /// * [`Error::Storage`] if its storage failed.
+    /// * [`Error::Storage`] if its storage failed, or an elastic instance could not hand its seat over.
     /// * [`Error::InvalidArgument`] if it ran in the application's swarm, and that has been dropped.
     /// * [`Error::Closed`] if its task panicked or was cancelled.
     pub async fn stopped(&self) -> Result<(), Error> {

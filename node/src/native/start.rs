@@ -40,6 +40,10 @@ impl NativeBuilder {
         if self.peers.is_some() {
             return Err(Error::invalid("a node in a swarm takes no `peers`: give it a seat").into());
         }
+        #[cfg(feature = "_ws")]
+        if self.is_elastic {
+            return Err(Error::invalid("`elastic` needs `peers`: list the instances, or remove it").into());
+        }
         let size = self.cluster_size.or(self.seat.map(|_| CLUSTER_SIZE));
         let seats = if self.spare || self.no_bootstrap { Seat::MAX } else { size.unwrap_or(CLUSTER_SIZE) };
         let seat = self.seat.map(|n| seat_of(n, seats)).transpose()?;

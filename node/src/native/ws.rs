@@ -64,6 +64,17 @@ impl NativeBuilder {
         self
     }
 
+    /// Makes the seats follow the instances, for containers without volumes and for [`memory`](Self::memory). It needs
+    /// [`peers`](Self::peers). Set it on all instances.
+    ///
+    /// An instance that [leaves](NativeNode::leave) gives its seat to a spare. If there is none, the cluster shrinks to
+    /// one seat, and later grows back to its [size](Self::cluster_size). No acknowledged write is lost as long as
+    /// instances leave in order and one remains. A cluster of one does not survive the loss of that instance.
+    pub fn elastic(mut self) -> Self {
+        self.is_elastic = true;
+        self
+    }
+
     /// Sets the listen address, as `host:port`.
     ///
     /// Port 0 selects a free port, which [`NativeNode::address`] reports. By default, seat 1 listens on

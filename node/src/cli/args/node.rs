@@ -30,9 +30,13 @@ pub(crate) struct NodeArgs {
     /// All instances, as host:port, or one DNS name for them; they create the cluster and share out its seats, with
     /// --peer-timeout 5s, --session-grace 8s and --auto-replace 10s by default
     #[arg(long, env = "PAXOSKV_PEERS", value_name = "ADDR", value_delimiter = ',',
-          conflicts_with_all = ["seat", "ticket", "spare", "join", "no_bootstrap", "transport", "libp2p_listen",
+          conflicts_with_all = ["seat", "ticket", "spare", "join", "transport", "libp2p_listen",
                                 "libp2p_announce", "libp2p_relay"])]
     pub(crate) peers: Vec<String>,
+    /// With --peers, shrink and grow the cluster as instances leave and return; for data that ends with its instance
+    #[arg(long, env = "PAXOSKV_ELASTIC", action = ArgAction::SetTrue, requires = "peers",
+          conflicts_with_all = ["seat", "ticket", "spare"])]
+    pub(crate) elastic: bool,
     /// Join ticket, or @FILE; prefer a file, because other users can see command lines
     #[arg(long, env = "PAXOSKV_TICKET", value_name = "TICKET", value_parser = ticket,
           conflicts_with_all = ["cluster", "cluster_size", "secret_file"])]

@@ -12,7 +12,13 @@ use crate::cli::failure::{Exit, Failure};
 use crate::cli::system::signals;
 
 pub(super) async fn run(args: &NodeArgs, secret: &Option<Secret>) -> Result<Exit, Failure> {
-    let builder = builder(args, secret)?.peers(&args.peers);
+    let mut builder = builder(args, secret)?.peers(&args.peers);
+    if args.elastic {
+        builder = builder.elastic();
+    }
+    if args.common.no_bootstrap {
+        builder = builder.no_bootstrap();
+    }
     let builder = match &args.data {
         Some(parent) => builder.data(parent),
         None if args.memory => builder.memory(),
@@ -31,7 +37,10 @@ pub(super) async fn run(args: &NodeArgs, secret: &Option<Secret>) -> Result<Exit
     exit_within(HANDOVER_TIMEOUT + EXIT_TIMEOUT);
     tokio::select! {
         () = node.leave() => Ok(node.stopped().await.map(|()| Exit::Done)?),
-        _ = signals.next() => Err(Failure::error("stopped without notifying peers; no data was lost")),
+        _ = signals.next() => Err(Failure::error(match args.elastic {
+            true => "stopped before any seat was handed over; if the cluster has no quorum, run `paxoskv recover`",
+            false => "stopped without notifying peers; no data was lost",
+        })),
     }
 }
 

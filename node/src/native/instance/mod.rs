@@ -82,8 +82,8 @@ impl NativeBuilder {
             size: peers.size(wanted_size),
             wanted_size,
             replace_after: self.settings.auto_replace.unwrap_or_default(),
-            is_elastic: false,
-            may_create: true,
+            is_elastic: self.is_elastic,
+            may_create: !self.no_bootstrap,
             peers: peers.configured(),
         })
     }
@@ -93,7 +93,6 @@ impl NativeBuilder {
         let conflicts = [
             ("seat", self.seat.is_some() || self.stands_in.is_some()),
             ("spare", self.spare),
-            ("no_bootstrap", self.no_bootstrap),
             ("join", self.join.is_some()),
             ("any_cluster", self.cluster.is_none()),
             ("memory_in", matches!(self.keep, Keep::Memory(_))),

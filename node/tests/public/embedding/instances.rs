@@ -25,6 +25,14 @@ async fn start(count: usize, peers: &[String], data: &Path) -> Vec<NativeNode> {
 }
 
 #[cfg(target_os = "linux")]
+async fn until_seated(nodes: &[NativeNode]) {
+    while nodes.iter().any(|node| node.seat().is_none()) {
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    }
+    join_all(nodes.iter().map(NativeNode::ready)).await.into_iter().for_each(Result::unwrap);
+}
+
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn one_machine_runs_several_with_the_same_settings() {
     let (peers, data) = (peers(0), tempfile::tempdir().unwrap());
@@ -98,12 +106,32 @@ async fn says_that_a_peer_has_another_secret() {
     join_all(nodes.iter().map(NativeNode::leave)).await;
 }
 
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn an_elastic_cluster_scales_to_one_and_back() {
+    let peers = peers(2);
+    let start = async || native("jobs").peers(&peers).memory().elastic().start().await.unwrap();
+    let mut nodes = vec![start().await, start().await, start().await];
+    until_seated(&nodes).await;
+    nodes[0].cluster().put("kept", &1).await.unwrap();
+    for node in nodes.drain(..2) {
+        node.leave().await;
+        assert_eq!(node.stopped().await, Ok(()));
+    }
+    nodes[0].cluster().put("alone", &2).await.unwrap();
+    nodes.extend([start().await, start().await]);
+    until_seated(&nodes).await;
+    assert_eq!(nodes[1].cluster().get_or("kept", 0).await, Ok(1));
+    assert_eq!(nodes[2].cluster().get_or("alone", 0).await, Ok(2));
+}
+
 #[tokio::test]
 async fn refuses_conflicting_options() {
     let local = || native("jobs").peers(["127.0.0.1:1"]).memory();
     for (builder, words) in [
         (local().seat(1), "cannot be used with `seat`"),
         (local().join("127.0.0.1:2"), "cannot be used with `join`"),
+        (native("jobs").elastic(), "`elastic` needs `peers`"),
         (local().peers(["nowhere"]), "expected host:port"),
         (local().cluster_size(0), "1 to 31 seats"),
     ] {

@@ -1,8 +1,9 @@
 //! What instances do and log when they start.
 
-use paxoskv_harness::processes::Cluster;
+use paxoskv_harness::processes::{Cluster, Signal, run};
 
 use super::start;
+use crate::http::sessions::at;
 use crate::upgrade::instances::wait_until_ready;
 
 #[test]
@@ -13,4 +14,36 @@ fn a_healthy_start_logs_no_invalid_traffic() {
     for line in instances.iter().flat_map(|instance| instance.printed().err) {
         assert!(!line.contains("closing a link") && !line.contains("invalid"), "{line}");
     }
+}
+
+#[test]
+fn no_bootstrap_resumes_a_cluster_but_creates_none() {
+    let cluster = Cluster::default();
+    let data = cluster.folder().display().to_string();
+    for (options, has_cluster) in [(&["--no-bootstrap"][..], false), (&[], true), (&["--no-bootstrap"], true)]
+    {
+        let instance = start(&cluster, 1, 1, &[&["--data", &data], options].concat());
+        if has_cluster {
+            wait_until_ready(&cluster, 1);
+        } else {
+            instance.logs("waiting for");
+            assert_eq!(at(&cluster, 1, "GET /readyz").status, 503);
+        }
+        instance.signal(Signal::SIGTERM);
+        assert_eq!(instance.end().status, Some(0));
+    }
+}
+
+#[test]
+fn an_elastic_instance_takes_its_seat_with_it() {
+    for words in [&["node", "--elastic"][..], &["node", "1", "--elastic"]] {
+        run(words).failed(2);
+    }
+    let cluster = Cluster::default();
+    let instances = [1, 2].map(|number| start(&cluster, 2, number, &["--memory", "--elastic"]));
+    wait_until_ready(&cluster, 2);
+    cluster.run(1, &["put", "kept", "1"]).done();
+    instances[0].signal(Signal::SIGTERM);
+    assert_eq!(instances[0].end().status, Some(0));
+    assert_eq!(cluster.json(2, &["get", "kept"])["value"], 1);
 }
