@@ -13,6 +13,7 @@
 //! | Tie keys to a node's lifetime, or to a TTL | [`Cluster::session`], [`Cluster::open_session`] |
 //! | Operate the cluster | [`Cluster::status`], [`Cluster::resize`], [`Cluster::backup`], [`Cluster::upgrade`] |
 //! | Let lock holders finish on shutdown | [`NativeNode::drain`] |
+//! | Get a lost quorum back | [`NativeNode::recover`] |
 //! | Test failover | [`testing::TestCluster`] |
 //!
 //! # Write keys and take a lock
@@ -102,7 +103,7 @@ pub use deprecated::root::*;
 #[cfg(feature = "libp2p")]
 pub use native::FIRST_LIBP2P_PORT;
 #[cfg(feature = "_ws")]
-pub use native::{FIRST_PORT, loopback_seats};
+pub use native::{FIRST_PORT, Recovery, loopback_seats};
 #[cfg(feature = "_native")]
 pub use native::{NativeBuilder, NativeNode, StartError, data_folder, native};
 pub use paxoskv_core::{

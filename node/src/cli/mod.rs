@@ -153,6 +153,7 @@ async fn run(command: Command) -> Result<i32, Failure> {
         Command::Ticket(args) => ticket::run(args).await,
         Command::Backup(shot) => oneshot::run(shot.op.into(), shot.connection).await,
         Command::Restore(args) => backup::run_restore(args).await,
+        Command::Recover(args) => client::recover::run(args).await,
         Command::Inspect(args) => backup::inspect(&args),
         Command::Check(args) => check::run(args).await,
         Command::Completions(args) => {

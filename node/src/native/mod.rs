@@ -51,6 +51,8 @@ pub use self::addresses::{FIRST_PORT, bind_public, loopback_seats};
 #[cfg(feature = "_ws")]
 pub use self::budget::open_file_limit;
 pub use self::folder::data_folder;
+#[cfg(feature = "_ws")]
+pub use self::instance::Recovery;
 pub use self::running::NativeNode;
 pub use self::start_error::StartError;
 #[cfg(doc)]

@@ -65,6 +65,8 @@ pub struct NativeNode {
     pub(super) router: Option<Router>,
     /// The state of the instance whose observer this is.
     instance: Option<watch::Receiver<instance::State>>,
+    #[cfg(feature = "_ws")]
+    pub(super) responder: Option<instance::Responder>,
     /// What the behaviour reports, if the node runs in an application's swarm.
     #[cfg(feature = "libp2p-behaviour")]
     pub(super) faults: Option<watch::Receiver<Option<Fault>>>,
@@ -151,6 +153,8 @@ impl NativeNode {
             #[cfg(feature = "_ws")]
             router,
             instance: None,
+            #[cfg(feature = "_ws")]
+            responder: None,
             #[cfg(feature = "libp2p-behaviour")]
             faults: None,
             leaving: Arc::default(),
@@ -164,6 +168,7 @@ impl NativeNode {
         self,
         place: Place,
         state: watch::Receiver<instance::State>,
+        responder: instance::Responder,
         run: impl Future<Output = Result<(), Error>> + Send + 'static,
         free: impl Future<Output = ()> + Send + 'static,
     ) -> Self {
@@ -173,7 +178,8 @@ impl NativeNode {
             free.await;
         });
         let Place { address, join_addresses, folder } = place;
-        Self { address, join_addresses, folder, router: None, instance: Some(state), end, ..self }
+        let (instance, responder) = (Some(state), Some(responder));
+        Self { address, join_addresses, folder, router: None, instance, responder, end, ..self }
     }
 
     /// Returns the [`Cluster`] handle, which provides puts, gets, locks and all other operations.

@@ -175,7 +175,7 @@ impl NativeBuilder {
     }
 
     /// Checks that the address is valid for one of this node's transports.
-    fn check_join(&self, address: &str) -> Result<(), StartError> {
+    pub(super) fn check_join(&self, address: &str) -> Result<(), StartError> {
         let wrong =
             |reason: &str| StartError::Join { address: address.to_owned(), reason: reason.to_owned() };
         if address.trim_start().starts_with('/') {

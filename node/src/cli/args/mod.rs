@@ -23,6 +23,7 @@ mod lock;
 mod node;
 mod operation;
 mod parse;
+mod recover;
 mod relay;
 mod ticket;
 pub(super) mod usage;
@@ -49,6 +50,7 @@ pub(crate) use operation::{
     UpgradeArgs, WatchArgs,
 };
 pub(crate) use parse::Condition;
+pub(crate) use recover::RecoverArgs;
 pub(crate) use relay::RelayArgs;
 pub(crate) use ticket::{PassArgs, TicketArgs};
 pub(crate) use write::{EraseArgs, FormArgs, LeaseArgs, PutArgs, SetArgs, SwapArgs, UpdateArgs};
@@ -136,6 +138,8 @@ pub(crate) enum Command {
     Replace(OneShot<ReplaceArgs>),
     /// Change the number of seats; to grow, first start the new nodes with --spare
     Resize(OneShot<ResizeArgs>),
+    /// Make a working cluster from the running instances, after a quorum's data is lost for good
+    Recover(RecoverArgs),
     /// Show each seat's release; with --finish, enable the features that the previous release lacks
     Upgrade(OneShot<UpgradeArgs>),
     /// Write a consistent snapshot to a file, without keys that have a TTL or are attached to a session

@@ -15,6 +15,7 @@
 //! | `listings` | `keys`, `locks` and `sessions` |
 //! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
 //! | `omitted` | The warning about keys that a backup leaves out |
+//! | `recover` | `recover` and its confirmation |
 //! | `upgrade` | `upgrade`, and the releases that other commands show |
 //! | `aftermath` | Warnings after a backup or a change of the seats |
 //! | `deadline` | A command's time limit |
@@ -31,6 +32,7 @@ mod misread;
 mod omitted;
 pub(super) mod oneshot;
 pub(super) mod operation;
+pub(super) mod recover;
 pub(super) mod unreachable;
 mod update;
 pub(super) mod upgrade;

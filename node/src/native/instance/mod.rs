@@ -7,6 +7,7 @@
 //! | `home` | Where its record and its store are kept |
 //! | `directory` | Choosing a data directory |
 //! | `front` | The server that its nodes share |
+//! | `recovery` | Recovering a cluster that has lost its quorum |
 
 mod binding;
 #[cfg(feature = "disk")]
@@ -14,6 +15,7 @@ mod directory;
 mod front;
 mod home;
 mod network;
+mod recovery;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -34,6 +36,7 @@ use crate::timer::TokioTimer;
 use front::Front;
 use home::Home;
 use network::Network;
+pub use recovery::Recovery;
 
 impl NativeBuilder {
     pub(super) async fn start_instance(mut self, attempt: &Attempt) -> Result<NativeNode, StartError> {
@@ -54,7 +57,7 @@ impl NativeBuilder {
         let links = WsConfig { max_relays: 0, ..self.links.clone() };
         let has_probes = cfg_select! { feature = "_http" => self.http, _ => false };
         let (transport, reports) = WsTransport::with_tls(links, tls.clone())?;
-        let network = Network { peers: peers.clone(), fetcher: transport.fetcher() };
+        let network = Network { peers: Some(peers.clone()), fetcher: transport.fetcher() };
         let front = Front::new(&client, transport, reports, has_probes);
         let server = self.budget().server(tls.clone());
         let mut host = Host { options: self, peers, tls, server, front, home, address: None, record: None };
@@ -64,7 +67,9 @@ impl NativeBuilder {
         let run = instance::run(host, network, responder, client.clone(), timer, plan, entropy()?)
             .in_current_span();
         unclaimed.disarm();
-        Ok(client.of_instance(place, front.state(), run, async move { front.close().await }))
+        Ok(client.of_instance(place, front.state(), front.responder.clone(), run, async move {
+            front.close().await
+        }))
     }
 
     /// Also completes the settings.

@@ -7,13 +7,14 @@ use paxoskv_transport_ws::peers::{Peers, report_address};
 use super::binding;
 
 pub(super) struct Network {
-    pub(super) peers: Peers,
+    /// `None` for a client, which asks only the addresses that it is given.
+    pub(super) peers: Option<Peers>,
     pub(super) fetcher: Fetcher,
 }
 
 impl instance::Network for Network {
     async fn resolve(&self) -> Result<Vec<String>, String> {
-        binding::resolve(&self.peers).await
+        binding::resolve(self.peers.as_ref().ok_or("there are no peers")?).await
     }
 
     async fn ask(&self, address: &str, request: Option<Vec<u8>>) -> Result<Vec<u8>, String> {

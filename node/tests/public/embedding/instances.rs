@@ -125,6 +125,34 @@ async fn an_elastic_cluster_scales_to_one_and_back() {
     assert_eq!(nodes[2].cluster().get_or("alone", 0).await, Ok(2));
 }
 
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_survivor_recovers_the_cluster() {
+    let (peers, second) = (peers(3), std::time::Duration::from_secs(1));
+    let settings = Settings { session_grace: 2 * second, suspend_after: second, ..Settings::for_peers() };
+    let start = || native("jobs").peers(&peers[..2]).memory().settings(settings.clone()).start();
+    let nodes = [start().await.unwrap(), start().await.unwrap()];
+    until_seated(&nodes).await;
+    nodes[0].cluster().put("kept", &1).await.unwrap();
+    assert!(matches!(nodes[0].recover().await, Err(Error::InvalidArgument { .. })));
+
+    nodes[1].leave().await;
+    let recovery = loop {
+        match nodes[0].recover().await {
+            Ok(recovery) => break recovery,
+            Err(_) => tokio::time::sleep(second / 10).await,
+        }
+    };
+    assert_eq!((recovery.instances(), recovery.seats(), recovery.copies()), (1, (1, 2), 1));
+    recovery.confirm().await.unwrap();
+    assert_eq!(nodes[0].cluster().get_or("kept", 0).await, Ok(1));
+    nodes[0].leave().await;
+    assert_eq!(nodes[0].recover().await.err(), Some(Error::Closed));
+
+    let observer = native("jobs").join_nobody().start().await.unwrap();
+    assert!(observer.recover().await.unwrap_err().to_string().contains("--from-stores"));
+}
+
 #[tokio::test]
 async fn refuses_conflicting_options() {
     let local = || native("jobs").peers(["127.0.0.1:1"]).memory();

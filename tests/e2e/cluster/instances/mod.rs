@@ -1,5 +1,6 @@
 //! Instances that were started with `--peers`.
 
+mod recovery;
 mod starting;
 
 use paxoskv_harness::processes::{Cluster, Process};
