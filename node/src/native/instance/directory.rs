@@ -52,6 +52,13 @@ pub(super) fn choose(
             }
             return Ok((file, record));
         }
+        if is_new {
+            let (dir, other) = (dir.display(), record.cluster());
+            warn!(
+                "not using the store in {dir}, because it belongs to cluster {other:?}, not {cluster:?}: to serve its \
+                 data, start all instances with that cluster name (--cluster)"
+            );
+        }
     }
     Err(StorageError::InUse(parent.display().to_string()))
 }

@@ -47,3 +47,16 @@ fn an_elastic_instance_takes_its_seat_with_it() {
     assert_eq!(instances[0].end().status, Some(0));
     assert_eq!(cluster.json(2, &["get", "kept"])["value"], 1);
 }
+
+#[test]
+fn warns_of_a_restored_store_of_another_cluster() {
+    let (old, new) = (Cluster::default(), Cluster::default());
+    let [backup, data] = ["backup", "restored"].map(|name| new.folder().join(name).display().to_string());
+    let _old = start(&old, 1, 1, &["--memory"]);
+    wait_until_ready(&old, 1);
+    for printed in [old.run(1, &["backup", &backup]), run(&["restore", &backup, "--data", &data])] {
+        assert_eq!(printed.status, Some(0), "{printed:?}");
+    }
+    let warning = start(&new, 1, 1, &["--data", &data]).logs("not using the store");
+    assert!([&data, old.name(), "--cluster"].iter().all(|words| warning.contains(words)), "{warning}");
+}
