@@ -6,11 +6,12 @@ use axum::Router;
 use paxoskv_core::Seat;
 #[cfg(doc)]
 use paxoskv_core::Settings;
+use paxoskv_transport_ws::address::Address;
 use paxoskv_transport_ws::{Tls, WsConfig};
 use tokio::net::TcpListener;
 use tracing::Instrument;
 
-use super::addresses::{bind, default_address};
+use super::addresses::{bind, default_address, default_to_tls};
 use super::attempt::Attempt;
 use super::budget::Budget;
 use super::server::{ServerParts, Serving};
@@ -55,6 +56,7 @@ impl NativeBuilder {
     /// * The cluster is created once all listed instances have answered. Further instances are spares, which replace
     ///   seats that stay away or [leave](NativeNode::leave).
     /// * [`data`](Self::data) names a parent directory, which the instances of one machine can share.
+    /// * With [`tls`](Self::tls) and one DNS name, a certificate for that name is enough.
     /// * The default [settings](Self::settings) are [`Settings::for_peers`].
     ///
     /// [`start`](Self::start) refuses options that choose a role or other addresses, such as [`seat`](Self::seat) and
@@ -163,7 +165,22 @@ impl NativeBuilder {
         if let Some(file) = self.ca_file.clone() {
             tls = tls.with_ca_file(file).await?;
         }
-        Ok(tls)
+        Ok(match self.only_joined_name() {
+            Some(name) => tls.with_shared_name(&name),
+            None => tls,
+        })
+    }
+
+    /// The one DNS name by which an observer joins. It may stand for instances, which announce their IP addresses.
+    fn only_joined_name(&self) -> Option<String> {
+        let mut join = self.join.clone().filter(|_| self.seat.is_none())?;
+        if self.certificate.is_some() || self.ca_file.is_some() {
+            join.iter_mut().for_each(default_to_tls);
+        }
+        let addresses = join.iter().filter_map(|text| text.parse::<Address>().ok());
+        let mut names =
+            addresses.filter(|at| at.tls && !at.is_ip() && at.host != "localhost").map(|at| at.host);
+        names.next().filter(|first| names.all(|other| other == *first))
     }
 
     pub(super) fn server_parts(&mut self, serving: Serving, tls: Tls, budget: Budget) -> ServerParts {

@@ -72,7 +72,9 @@ async fn secure(hub: &Hub, address: &Address, tcp: TcpStream) -> Result<Gate, Fa
     let roots = hub.system_roots.get_or_init(trust::system_roots).await.clone();
     let mut trusted = hub.tls.trusted();
     trusted.extend(hub.config.extra_roots.iter().cloned().map(Into::into));
-    let connector = trust::connector(roots, trusted).map_err(|why| misconfigured(address, &why))?;
+    let shared_name = hub.tls.shared_name().filter(|_| address.ip().is_some());
+    let connector =
+        trust::connector(roots, trusted, shared_name).map_err(|why| misconfigured(address, &why))?;
     let name = ServerName::try_from(address.host.clone()).map_err(broken)?;
     connector.connect(name, tcp).await.map(Gate::new).map_err(|error| match trust::explain(&error) {
         Some(why) => misconfigured(address, &why),

@@ -86,7 +86,11 @@ impl Hub {
         let names = self.config.allow_hosts.iter().chain(ips.iter().map(|ip| &ip.host));
         let is_local = !ips.is_empty() && ips.iter().filter_map(Address::ip).all(|ip| ip.is_loopback());
         self.tls.set_hosts(names.clone().cloned().chain(is_local.then(|| "localhost".to_owned())).collect());
-        let covered: Vec<_> = names.filter(|host| self.tls.covers(host)).map(|host| at(host)).collect();
+        // A name for all nodes does not tell them apart, so peers accept its certificate at their IP addresses.
+        let has_shared_name = self.tls.shared_name().is_some_and(|name| self.tls.covers(name));
+        let is_usable =
+            |host: &&String| self.tls.covers(host) || has_shared_name && host.parse::<IpAddr>().is_ok();
+        let covered: Vec<_> = names.filter(is_usable).map(|host| at(host)).collect();
         if !covered.is_empty() || ips.is_empty() {
             return covered;
         }

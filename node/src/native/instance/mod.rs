@@ -44,7 +44,10 @@ impl NativeBuilder {
         let plan = self.plan(&peers)?;
         let names = peers.listed().iter().filter(|peer| !peer.is_ip()).map(|peer| peer.host.clone());
         self.links.allow_hosts.extend(names);
-        let tls = self.load_tls().await?;
+        let mut tls = self.load_tls().await?;
+        if let Some(name) = peers.name() {
+            tls = tls.with_shared_name(&name.host);
+        }
         let listener = match std::mem::replace(&mut self.listen, Listen::Default) {
             Listen::Listener(listener) => Some(listener),
             Listen::Address(address) => Some(bind(&address, self.secret.is_some()).await?),

@@ -2,6 +2,7 @@
 
 mod recovery;
 mod starting;
+mod transports;
 
 use paxoskv_harness::processes::{Cluster, Process};
 

@@ -43,6 +43,8 @@ pub struct Tls {
     identity: Option<Arc<Reloaded<Identity>>>,
     authorities: Option<Arc<Reloaded<Vec<CertificateDer<'static>>>>>,
     monitor: Arc<Monitor>,
+    /// The DNS name that stands for all nodes, if there is one.
+    shared_name: Option<String>,
 }
 
 impl Tls {
@@ -68,6 +70,17 @@ impl Tls {
     pub async fn with_ca_file(self, file: PathBuf) -> Result<Self, TlsError> {
         let loaded = Reloaded::load(vec![file], |files, _| parse_authorities(&files[0]));
         Ok(Self { authorities: Some(loaded.await?), ..self })
+    }
+
+    /// Accepts a certificate for `name`, which stands for all nodes, at any IP address. This is not a stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_shared_name(self, name: &str) -> Self {
+        Self { shared_name: Some(name.to_owned()), ..self }
+    }
+
+    pub(super) fn shared_name(&self) -> Option<&str> {
+        self.shared_name.as_deref()
     }
 
     /// Returns `true` if the listener has a certificate.

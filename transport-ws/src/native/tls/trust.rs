@@ -22,21 +22,24 @@ pub(in crate::native) async fn system_roots() -> RootCertStore {
     roots
 }
 
-/// Creates a connector that trusts `roots` and the `configured` certificates.
+/// Creates a connector that trusts `roots` and the `configured` certificates. It also accepts a certificate for
+/// `shared_name`.
 pub(in crate::native) fn connector(
     mut roots: RootCertStore,
     configured: Vec<CertificateDer<'static>>,
+    shared_name: Option<&str>,
 ) -> Result<TlsConnector, String> {
     roots.add_parsable_certificates(configured.iter().cloned());
     let standard =
         WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider()?).build().map_err(
             |_| "no root certificates found: use --ca-file, install ca-certificates or set SSL_CERT_FILE",
         )?;
+    let shared_name = shared_name.and_then(|name| ServerName::try_from(name.to_owned()).ok());
     let config = ClientConfig::builder_with_provider(provider()?)
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Verifier { standard, configured }))
+        .with_custom_certificate_verifier(Arc::new(Verifier { standard, configured, shared_name }))
         .with_no_client_auth();
     Ok(TlsConnector::from(Arc::new(config)))
 }
@@ -77,6 +80,7 @@ pub(in crate::native) fn explain(error: &io::Error) -> Option<String> {
 struct Verifier {
     standard: Arc<WebPkiServerVerifier>,
     configured: Vec<CertificateDer<'static>>,
+    shared_name: Option<ServerName<'static>>,
 }
 
 impl ServerCertVerifier for Verifier {
@@ -88,6 +92,11 @@ impl ServerCertVerifier for Verifier {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
+        let parsed = ParsedCertificate::try_from(certificate);
+        let has = |name: &&ServerName<'_>| {
+            parsed.as_ref().is_ok_and(|parsed| verify_server_name(parsed, name).is_ok())
+        };
+        let name = self.shared_name.as_ref().filter(has).unwrap_or(name);
         match self.standard.verify_server_cert(certificate, intermediates, name, ocsp, now) {
             // The dates have been checked by this point, but the name has not.
             Err(Error::InvalidCertificate(CertificateError::Other(other)))
@@ -96,7 +105,7 @@ impl ServerCertVerifier for Verifier {
                 if !self.configured.iter().any(|trusted| trusted.as_ref() == certificate.as_ref()) {
                     return Err(CertificateError::UnknownIssuer.into());
                 }
-                verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
+                verify_server_name(&parsed?, name)?;
                 Ok(ServerCertVerified::assertion())
             }
             verified => verified,
