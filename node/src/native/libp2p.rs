@@ -13,6 +13,7 @@ use paxoskv_transport_libp2p::{Identity, Libp2pConfig, Libp2pTransport, Reachabi
 #[cfg(doc)]
 use super::NativeNode;
 use super::addresses::default_multiaddr;
+use super::instance::switch::Handle;
 use super::{NativeBuilder, StartError, identity};
 
 /// How many ports a seat tries if it may choose any.
@@ -22,7 +23,9 @@ const PORT_TRIES: usize = 8;
 #[derive(Default)]
 pub(super) struct Libp2p {
     pub(super) wanted: bool,
-    listen: Vec<String>,
+    /// The transport of the node's instance, which it uses instead of a swarm of its own.
+    pub(super) shared: Option<Handle>,
+    pub(super) listen: Vec<String>,
     announce: Vec<String>,
     relays: Vec<String>,
     identity: Option<Identity>,
@@ -86,10 +89,47 @@ impl NativeBuilder {
         self.libp2p()
     }
 
-    /// Sets whether to discover members on the local network with mDNS. Defaults to `true`.
+    /// Sets whether to discover members on the local network with mDNS. Defaults to `true`, except with
+    /// [`peers`](Self::peers).
     pub fn libp2p_mdns(mut self, is_enabled: bool) -> Self {
         self.libp2p.mdns = Some(is_enabled);
         self.libp2p()
+    }
+
+    /// The configuration of a swarm, without its listen addresses.
+    fn swarm_config(
+        &self,
+        folder: Option<&Path>,
+        link: LinkSettings,
+    ) -> Result<(Libp2pConfig, Reachability), StartError> {
+        let options = &self.libp2p;
+        let identity = match (&options.identity, folder) {
+            (Some(identity), _) => identity.clone(),
+            (None, Some(folder)) => identity::kept_in(folder)?,
+            (None, None) => Identity::generate(),
+        };
+        let reachability = options.reachability(identity.peer_id())?;
+        let config = Libp2pConfig {
+            identity,
+            cluster: self.cluster.clone(),
+            secret: self.secret.clone(),
+            mdns: options.mdns.unwrap_or(self.peers.is_none()),
+            relay: options.relaying.unwrap_or(true),
+            link,
+            ..Libp2pConfig::default()
+        };
+        Ok((config, reachability))
+    }
+
+    /// Starts the swarm that an instance's nodes with a store share.
+    pub(super) async fn start_shared_swarm(
+        &self,
+        listen: Vec<String>,
+        folder: Option<&Path>,
+        link: LinkSettings,
+    ) -> Result<Libp2pTransport, StartError> {
+        let (config, reachability) = self.swarm_config(folder, link)?;
+        Ok(Libp2pTransport::with_reachability(Libp2pConfig { listen, ..config }, reachability).await?)
     }
 
     pub(super) async fn start_own_swarm(
@@ -98,25 +138,12 @@ impl NativeBuilder {
         folder: Option<&Path>,
         link: LinkSettings,
     ) -> Result<Libp2pTransport, StartError> {
-        let options = &self.libp2p;
-        let identity = match (&options.identity, folder) {
-            (Some(identity), _) => identity.clone(),
-            (None, Some(folder)) => identity::kept_in(folder)?,
-            (None, None) => Identity::generate(),
-        };
-        let reachability = options.reachability(identity.peer_id())?;
+        let (options, (config, reachability)) = (&self.libp2p, self.swarm_config(folder, link)?);
         let start = |listen| {
-            let config = Libp2pConfig {
-                identity: identity.clone(),
-                cluster: self.cluster.clone(),
-                listen,
-                secret: self.secret.clone(),
-                mdns: options.mdns.unwrap_or(true),
-                relay: options.relaying.unwrap_or(true),
-                link: link.clone(),
-                ..Libp2pConfig::default()
-            };
-            Libp2pTransport::with_reachability(config, reachability.clone())
+            Libp2pTransport::with_reachability(
+                Libp2pConfig { listen, ..config.clone() },
+                reachability.clone(),
+            )
         };
         match seat.filter(|_| options.listen.is_empty()) {
             None => return Ok(start(options.listen.clone()).await?),
@@ -140,8 +167,17 @@ impl NativeBuilder {
 }
 
 impl Libp2p {
+    /// For the nodes of an instance, whose options apply to its shared swarm.
+    pub(super) fn without_options(&self) -> Self {
+        Self { wanted: self.wanted, ..Self::default() }
+    }
+
+    pub(super) fn sharing(self, shared: Option<Handle>) -> Self {
+        Self { shared, ..self }
+    }
+
     pub(super) fn configures_swarm(&self) -> bool {
-        let Self { listen, announce, relays, identity, mdns, relaying, wanted: _ } = self;
+        let Self { listen, announce, relays, identity, mdns, relaying, wanted: _, shared: _ } = self;
         let has_addresses = [listen, announce, relays].iter().any(|addresses| !addresses.is_empty());
         has_addresses || identity.is_some() || mdns.or(*relaying).is_some()
     }

@@ -102,7 +102,7 @@ impl ThrottledLog {
 
 /// Both transports. A peer connected over both is recognised by its `Hello`, and only one link is kept.
 pub(crate) struct Links {
-    joined: Joined<Optional<WsTransport>, Optional<Libp2pTransport>>,
+    joined: Joined<Optional, Optional>,
     /// Configured addresses that have not been dialled yet.
     given: BTreeSet<String>,
     known: Known,
@@ -119,11 +119,11 @@ impl Links {
     pub(crate) fn new(
         ws: WsTransport,
         by_ws: bool,
-        libp2p: Option<Libp2pTransport>,
+        libp2p: Option<Boxed>,
         given: BTreeSet<String>,
         known: Known,
     ) -> (Self, mpsc::UnboundedSender<Vec<String>>) {
-        let ws = Optional { transport: Some(ws), dials: by_ws };
+        let ws = Optional { transport: Some(boxed(ws)), dials: by_ws };
         let (dialler, further) = mpsc::unbounded_channel();
         let links = Self {
             joined: Joined::new(ws, Optional { transport: libp2p, dials: true }),
@@ -195,15 +195,24 @@ impl Transport for Links {
     }
 }
 
+type Boxed = Box<dyn Transport + Send>;
+
+pub(crate) fn boxed(transport: impl Transport + Send + 'static) -> Boxed {
+    Box::new(transport)
+}
+
 /// A transport that may be missing, or may only listen.
-struct Optional<T> {
-    transport: Option<T>,
+struct Optional {
+    transport: Option<Boxed>,
     dials: bool,
 }
 
-impl<T: Transport> Transport for Optional<T> {
+impl Transport for Optional {
     fn addresses(&self) -> Vec<String> {
-        self.transport.as_ref().filter(|_| self.dials).map_or_else(Vec::new, Transport::addresses)
+        self.transport
+            .as_ref()
+            .filter(|_| self.dials)
+            .map_or_else(Vec::new, |transport| transport.addresses())
     }
 
     fn dial(&mut self, addresses: &[String]) {

@@ -29,7 +29,7 @@ use tracing::info;
 use super::attempt::Attempt;
 #[cfg(feature = "_ws")]
 use super::links::TlsFailures;
-use super::links::{Known, Libp2pTransport, Links};
+use super::links::{Known, Libp2pTransport, Links, boxed};
 use super::loading::Loader;
 use super::problems;
 #[cfg(feature = "_ws")]
@@ -82,6 +82,7 @@ pub struct NativeNode {
 pub(super) struct Place {
     pub(super) address: Option<SocketAddr>,
     pub(super) join_addresses: Vec<String>,
+    pub(super) multiaddrs: Vec<String>,
     pub(super) folder: Option<PathBuf>,
 }
 
@@ -94,6 +95,9 @@ pub(crate) struct Parts {
     /// Whether seats are linked over WebSocket.
     pub(crate) by_ws: bool,
     pub(crate) libp2p: Option<Libp2pTransport>,
+    /// The libp2p transport of its instance, in place of `libp2p`.
+    #[cfg(feature = "libp2p")]
+    pub(crate) shared: Option<super::instance::switch::Handle>,
     /// The addresses to dial at startup.
     pub(crate) join: Vec<String>,
 }
@@ -105,7 +109,13 @@ impl NativeNode {
     ) -> Result<Self, StartError> {
         let Parts { seat, kept, by_ws, libp2p, join, .. } = parts;
         #[cfg(feature = "_ws")]
-        let (ws, server) = parts.server.open(libp2p.as_ref())?;
+        let (ws, server) = parts.server.open(cfg_select! {
+            feature = "libp2p" => {
+                libp2p.as_ref().map(Libp2pTransport::outstanding).or(parts.shared.as_ref().map(|it| it.outstanding()))
+            }
+            feature = "libp2p-behaviour" => libp2p.as_ref().map(Libp2pTransport::outstanding),
+            _ => None,
+        })?;
         let (ws, address, join_addresses, certificate_problems) = cfg_select! {
             feature = "_ws" => (ws, server.address, server.join_addresses.clone(), server.certificate_problems()),
             _ => (NoTransport, None, Vec::new(), Vec::new),
@@ -119,6 +129,9 @@ impl NativeNode {
         let listeners = Vec::new();
         let known = Known::default();
         let given = join.iter().cloned().collect();
+        let libp2p = libp2p.map(boxed);
+        #[cfg(feature = "libp2p")]
+        let libp2p = libp2p.or(parts.shared.map(boxed));
         let (transport, dialler) = Links::new(ws, by_ws, libp2p, given, known.clone());
         #[cfg(feature = "_ws")]
         let tls_failures = transport.tls_failures.clone();
@@ -177,9 +190,9 @@ impl NativeNode {
             observer.leave().await;
             free.await;
         });
-        let Place { address, join_addresses, folder } = place;
+        let Place { address, join_addresses, multiaddrs, folder } = place;
         let (instance, responder) = (Some(state), Some(responder));
-        Self { address, join_addresses, folder, router: None, instance, responder, end, ..self }
+        Self { address, join_addresses, multiaddrs, folder, router: None, instance, responder, end, ..self }
     }
 
     /// Returns the [`Cluster`] handle, which provides puts, gets, locks and all other operations.

@@ -12,7 +12,6 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::IntoResponse;
 use axum::response::Response;
 use paxoskv_core::{Cluster, Transport};
-#[cfg(feature = "_http")]
 use paxoskv_links::outstanding::Outstanding;
 use paxoskv_transport_ws::{Guard, Server, Tls, WsConfig, WsTransport};
 use tokio::net::TcpListener;
@@ -22,7 +21,6 @@ use tokio::time::timeout;
 use tracing::Instrument;
 
 use super::budget::Budget;
-use super::links::Libp2pTransport;
 use super::start_error::StartError;
 
 /// How a node is reached.
@@ -89,7 +87,7 @@ pub(super) struct Unserved {
 impl ServerParts {
     pub(super) fn open(
         self,
-        _libp2p: Option<&Libp2pTransport>,
+        _libp2p_queues: Option<Arc<Outstanding>>,
     ) -> Result<(WsTransport, Unserved), StartError> {
         let address = self.serving.address();
         let config = WsConfig { listen: address, ..self.links.clone() };
@@ -105,13 +103,7 @@ impl ServerParts {
             link_route,
             guard: transport.guard(),
             #[cfg(feature = "_http")]
-            outstanding: {
-                let over_libp2p = cfg_select! {
-                    feature = "libp2p-behaviour" => _libp2p.map(Libp2pTransport::outstanding),
-                    _ => None,
-                };
-                std::iter::once(transport.outstanding()).chain(over_libp2p).collect()
-            },
+            outstanding: std::iter::once(transport.outstanding()).chain(_libp2p_queues).collect(),
         };
         Ok((transport, unserved))
     }

@@ -88,6 +88,8 @@ impl NativeBuilder {
             server: self.server_parts(serving, tls, budget),
             by_ws: self.by_ws,
             libp2p,
+            #[cfg(feature = "libp2p")]
+            shared: self.libp2p.shared,
             join,
         };
         let builder = if self.keeps_session_times { builder.keep_session_times() } else { builder };

@@ -61,7 +61,9 @@ impl NativeBuilder {
                 Ok((Some(transport), Some(behaviour)))
             }
             #[cfg(feature = "libp2p")]
-            _ if self.libp2p.wanted => Ok((Some(self.start_own_swarm(_seat, _folder, link).await?), None)),
+            _ if self.libp2p.wanted && self.libp2p.shared.is_none() => {
+                Ok((Some(self.start_own_swarm(_seat, _folder, link).await?), None))
+            }
             _ => Ok((None, None)),
         }
     }

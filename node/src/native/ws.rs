@@ -42,7 +42,7 @@ impl NativeBuilder {
     /// Makes the node one of several instances that all have the same settings, and share out the seats themselves.
     ///
     /// Give the instances' addresses as `host:port`, or one DNS name that resolves to all of them. A single IP address
-    /// or `localhost` gives a cluster of one.
+    /// or `localhost` gives a cluster of one. A string may hold several addresses, between commas or white space.
     ///
     /// ```no_run
     /// # async fn example(secret: paxoskv::Secret) -> Result<(), Box<dyn std::error::Error>> {
@@ -57,10 +57,12 @@ impl NativeBuilder {
     ///   seats that stay away or [leave](NativeNode::leave).
     /// * [`data`](Self::data) names a parent directory, which the instances of one machine can share.
     /// * With [`tls`](Self::tls) and one DNS name, a certificate for that name is enough.
+    /// * With the feature `libp2p`, the addresses may all be multiaddrs, such as `/dns4/app1/tcp/7411` or
+    ///   `/ip4/10.0.0.1/udp/7411/quic-v1`. The `libp2p_` options then apply, and `listen` serves only HTTP and clients.
     /// * The default [settings](Self::settings) are [`Settings::for_peers`].
     ///
     /// [`start`](Self::start) refuses options that choose a role or other addresses, such as [`seat`](Self::seat) and
-    /// [`join`](Self::join), and libp2p.
+    /// [`join`](Self::join).
     pub fn peers(mut self, addresses: impl IntoIterator<Item = impl Into<String>>) -> Self {
         self.peers.get_or_insert_default().extend(addresses.into_iter().map(Into::into));
         self

@@ -1,6 +1,7 @@
 //! The calls from the swarm to the behaviour.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
 
 use libp2p::core::Endpoint;
@@ -247,7 +248,7 @@ impl Behaviour {
         };
         let Some(failed) = self.tell(|schedule, now| schedule.dial_failed(now, id, why)) else { return };
         let reason = match error {
-            DialError::LocalPeerId { address } if failed.is_first => {
+            DialError::LocalPeerId { address } if failed.is_first && !self.hub.is_muted.load(Relaxed) => {
                 let hint = "if it is another node, its data directory was copied";
                 return tracing::warn!(%address, "same peer ID as this node: {hint}");
             }

@@ -1,5 +1,6 @@
 //! The state that the transport's handle, the behaviour and the links' tasks share.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use libp2p::PeerId;
@@ -54,6 +55,8 @@ pub(super) struct Hub {
     pub(super) links: Arc<Links>,
     pub(super) splices: Splices,
     pub(super) fault: watch::Sender<Option<Fault>>,
+    /// Whether failed dials are logged only at the debug level.
+    pub(super) is_muted: AtomicBool,
     /// Bounded in practice: each stream sends a few reports, and streams are limited.
     reports: mpsc::UnboundedSender<Report>,
     advertised: Mutex<Advertised>,
@@ -75,6 +78,7 @@ impl Hub {
             links: Arc::new(links),
             splices: Splices::default(),
             fault: watch::Sender::new(None),
+            is_muted: AtomicBool::new(false),
             reports,
             advertised: Mutex::default(),
         };

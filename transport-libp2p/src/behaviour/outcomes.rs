@@ -1,5 +1,6 @@
 //! Handles the reports of the links' tasks, and closes the connections that the behaviour is done with.
 
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use libp2p::PeerId;
@@ -109,10 +110,11 @@ impl Behaviour {
 
     pub(super) fn report_failure(&mut self, failed: Failed, outcome: Outcome, reason: String) {
         let Failed { address, origin, is_first } = failed;
+        let warns = is_first && !self.hub.is_muted.load(Relaxed);
         let (refused, is_trusted) = (outcome == Outcome::Refused, origin == Origin::Trusted);
         match outcome {
-            Outcome::Refused if is_first => tracing::warn!(address, reason, "refused"),
-            Outcome::Unsupported if is_first && is_trusted => {
+            Outcome::Refused if warns => tracing::warn!(address, reason, "refused"),
+            Outcome::Unsupported if warns && is_trusted => {
                 tracing::warn!(
                     address,
                     "{reason}; if it is a circuit relay, configure it as one (--libp2p-relay)"

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
 
 use libp2p::{Multiaddr, PeerId};
@@ -68,6 +69,13 @@ impl Libp2pTransport {
     #[must_use]
     pub fn outstanding(&self) -> Arc<Outstanding> {
         self.port.outstanding()
+    }
+
+    /// Stops the warnings about failed dials, for an instance, which dials itself and explains its own waits. This is not
+    /// a stable API.
+    #[doc(hidden)]
+    pub fn mute_dial_warnings(&self) {
+        self.hub.is_muted.store(true, Relaxed);
     }
 
     fn texts(&self, ways: Vec<Multiaddr>) -> Vec<String> {

@@ -27,11 +27,10 @@ pub(crate) struct NodeArgs {
     /// starts a spare [default with --ticket or --spare: this machine's previous seat, or the lowest free one]
     #[arg(env = "PAXOSKV_SEAT", value_name = "SEAT|_", required_unless_present_any = ["ticket", "spare", "peers"])]
     pub(crate) seat: Option<SeatArg>,
-    /// All instances, as host:port, or one DNS name for them; they create the cluster and share out its seats, with
-    /// --peer-timeout 5s, --session-grace 8s and --auto-replace 10s by default
+    /// All instances, as host:port or multiaddrs, or one DNS name for them; they create the cluster and share out its
+    /// seats, with --peer-timeout 5s, --session-grace 8s and --auto-replace 10s by default
     #[arg(long, env = "PAXOSKV_PEERS", value_name = "ADDR", value_delimiter = ',',
-          conflicts_with_all = ["seat", "ticket", "spare", "join", "transport", "libp2p_listen",
-                                "libp2p_announce", "libp2p_relay"])]
+          conflicts_with_all = ["seat", "ticket", "spare", "join", "transport"])]
     pub(crate) peers: Vec<String>,
     /// With --peers, shrink and grow the cluster as instances leave and return; for data that ends with its instance
     #[arg(long, env = "PAXOSKV_ELASTIC", action = ArgAction::SetTrue, requires = "peers",
@@ -80,7 +79,8 @@ pub(crate) struct NodeArgs {
     #[arg(long, env = "PAXOSKV_TRANSPORT", value_delimiter = ',')]
     pub(crate) transport: Vec<TransportArg>,
     /// libp2p listen address, such as /ip4/0.0.0.0/tcp/7411, …/udp/7411/quic-v1 or …/tcp/7421/ws; repeatable [default:
-    /// any free TCP port with a secret, otherwise loopback port 7410 + SEAT]
+    /// any free TCP port with a secret, otherwise loopback port 7410 + SEAT; with --peers, the first of them that can
+    /// be bound]
     #[arg(long, env = "PAXOSKV_LIBP2P_LISTEN", value_name = "MULTIADDR", value_delimiter = ',')]
     pub(crate) libp2p_listen: Vec<String>,
     /// File with the cluster's shared secret

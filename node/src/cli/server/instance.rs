@@ -1,10 +1,11 @@
 //! `node --peers`: runs an instance that finds its own role.
 
+use paxoskv::ws::peers::split;
 use paxoskv::{NativeNode, Secret};
 use paxoskv_core::instance::HANDOVER_TIMEOUT;
-use tracing::info;
+use tracing::{info, warn};
 
-use super::launch::builder;
+use super::launch::{builder, enable_libp2p, libp2p_option};
 use super::leave::{EXIT_TIMEOUT, exit_within};
 use super::shell;
 use crate::cli::args::NodeArgs;
@@ -13,6 +14,12 @@ use crate::cli::system::signals;
 
 pub(super) async fn run(args: &NodeArgs, secret: &Option<Secret>) -> Result<Exit, Failure> {
     let mut builder = builder(args, secret)?.peers(&args.peers);
+    if has_multiaddrs(args) {
+        builder = enable_libp2p(builder, args)?;
+    } else if let Some(option) = libp2p_option(args) {
+        // A file or variable that fixed seats share must not stop an instance.
+        warn!("{option} is ignored: it needs multiaddrs as --peers");
+    }
     if args.elastic {
         builder = builder.elastic();
     }
@@ -44,13 +51,19 @@ pub(super) async fn run(args: &NodeArgs, secret: &Option<Secret>) -> Result<Exit
     }
 }
 
+fn has_multiaddrs(args: &NodeArgs) -> bool {
+    split(&args.peers).iter().any(|peer| peer.starts_with('/'))
+}
+
 fn banner(node: &NativeNode, args: &NodeArgs) -> String {
-    let Some(address) = node.address() else {
+    if node.multiaddrs().is_empty() && (has_multiaddrs(args) || node.address().is_none()) {
         return format!(
             "an observer in cluster {}, because it can bind none of its peers' addresses",
             args.cluster
         );
-    };
+    }
+    let all = node.address().map(|address| address.to_string()).into_iter().chain(node.multiaddrs().to_vec());
+    let address = all.collect::<Vec<_>>().join(" and ");
     let data = node.folder().map_or("memory".into(), |folder| folder.display().to_string());
     format!("an instance in cluster {}, listening on {address}, data in {data}", args.cluster)
 }

@@ -113,7 +113,7 @@ pub(super) fn builder(args: &NodeArgs, secret: &Option<Secret>) -> Result<Native
 }
 
 /// The first given option that only libp2p uses.
-fn libp2p_option(args: &NodeArgs) -> Option<&'static str> {
+pub(super) fn libp2p_option(args: &NodeArgs) -> Option<&'static str> {
     let options = [
         ("--libp2p-listen", &args.libp2p_listen),
         ("--libp2p-announce", &args.common.libp2p_announce),
@@ -164,7 +164,7 @@ fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
 
 /// Enables libp2p, and keeps WebSocket between seats only if it was also requested.
 #[cfg(feature = "libp2p")]
-fn enable_libp2p(builder: NativeBuilder, args: &NodeArgs) -> Result<NativeBuilder, Failure> {
+pub(super) fn enable_libp2p(builder: NativeBuilder, args: &NodeArgs) -> Result<NativeBuilder, Failure> {
     let with_ws = args.transport.contains(&TransportArg::Ws);
     let builder = if with_ws { builder.libp2p() } else { builder.libp2p_only() };
     let builder = args.common.libp2p_announce.iter().fold(builder, NativeBuilder::libp2p_announce);
@@ -173,7 +173,7 @@ fn enable_libp2p(builder: NativeBuilder, args: &NodeArgs) -> Result<NativeBuilde
 }
 
 #[cfg(not(feature = "libp2p"))]
-fn enable_libp2p(_: NativeBuilder, _: &NodeArgs) -> Result<NativeBuilder, Failure> {
+pub(super) fn enable_libp2p(_: NativeBuilder, _: &NodeArgs) -> Result<NativeBuilder, Failure> {
     Err(Failure::new(
         Exit::Usage,
         "this binary was built without libp2p; rebuild it with `cargo build --release`",

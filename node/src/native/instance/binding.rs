@@ -1,28 +1,27 @@
 //! Resolving the peers, and finding an address of the instance's own.
 
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use futures::future::join_all;
 use paxoskv_transport_ws::address::Address;
-use paxoskv_transport_ws::peers::Peers;
-use tokio::net::{TcpListener, lookup_host};
+use tokio::net::lookup_host;
 use tokio::time::timeout;
 
+use super::peers::List;
 use crate::native::StartError;
-use crate::native::addresses::listen;
 
 /// A name that takes longer is tried again later.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The instances' addresses.
-pub(super) async fn resolve(peers: &Peers) -> Result<Vec<String>, String> {
-    let Some(name) = peers.name() else { return Ok(peers.spelled(Vec::new())) };
+pub(super) async fn resolve(peers: &List) -> Result<Vec<String>, String> {
+    let Some(name) = peers.hosts.name() else { return Ok(peers.configured()) };
     let found = lookup_host((name.host.as_str(), name.port))
         .await
         .map_err(|error| format!("{}: {error}", name.host))?;
-    Ok(peers.spelled(found.map(|address| address.ip().to_canonical().to_string()).collect()))
+    Ok(found.filter(|at| peers.allows(0, at.ip())).map(|at| peers.spell(at)).collect())
 }
 
 async fn lookup(peer: &Address) -> Vec<SocketAddr> {
@@ -31,16 +30,22 @@ async fn lookup(peer: &Address) -> Vec<SocketAddr> {
 }
 
 /// The result of binding one peer's address.
-enum Bound {
-    Yes(TcpListener),
+enum Bound<T> {
+    Yes(T),
     InUse,
     /// The address belongs to another machine.
     Elsewhere,
 }
 
 /// Binds the first address that is this machine's, and free.
-pub(super) async fn bind_listed(peers: &Peers, has_secret: bool) -> Result<Option<TcpListener>, StartError> {
-    let found = join_all(peers.listed().iter().map(lookup)).await;
+pub(super) async fn bind_listed<T>(
+    list: &List,
+    has_secret: bool,
+    bind: impl Fn(SocketAddr) -> io::Result<T>,
+) -> Result<Option<T>, StartError> {
+    let peers = &list.hosts;
+    let mut found = join_all(peers.listed().iter().map(lookup)).await;
+    found.iter_mut().enumerate().for_each(|(index, all)| all.retain(|at| list.allows(index, at.ip())));
     let is_loopback = |all: &Vec<SocketAddr>| !all.is_empty() && all.iter().all(|at| at.ip().is_loopback());
     if let Some(address) = found.iter().flatten().find(|at| !at.ip().is_loopback() && !has_secret) {
         return Err(StartError::NeedsSecret { address: *address });
@@ -58,7 +63,7 @@ pub(super) async fn bind_listed(peers: &Peers, has_secret: bool) -> Result<Optio
     }
     let mut is_listed = false;
     for addresses in &candidates {
-        match bind_first(addresses)? {
+        match bind_first(addresses, &bind)? {
             Bound::Yes(listener) => return Ok(Some(listener)),
             Bound::InUse => is_listed = true,
             Bound::Elsewhere => {}
@@ -69,7 +74,11 @@ pub(super) async fn bind_listed(peers: &Peers, has_secret: bool) -> Result<Optio
     if !has_secret {
         return Err(StartError::NeedsSecret { address: (Ipv4Addr::UNSPECIFIED, name.port).into() });
     }
-    Ok(if let Bound::Yes(listener) = bind_first(&wildcard(name.port))? { Some(listener) } else { None })
+    Ok(if let Bound::Yes(listener) = bind_first(&wildcard(name.port), &bind)? {
+        Some(listener)
+    } else {
+        None
+    })
 }
 
 /// Where IPv6 is available, its wildcard also accepts IPv4, except on Windows.
@@ -79,9 +88,12 @@ fn wildcard(port: u16) -> Vec<SocketAddr> {
 }
 
 /// The addresses are those of one peer, so if one is in use, another process is that peer.
-fn bind_first(addresses: &[SocketAddr]) -> Result<Bound, StartError> {
+fn bind_first<T>(
+    addresses: &[SocketAddr],
+    bind: impl Fn(SocketAddr) -> io::Result<T>,
+) -> Result<Bound<T>, StartError> {
     for address in addresses {
-        match listen(*address) {
+        match bind(*address) {
             Ok(listener) => return Ok(Bound::Yes(listener)),
             Err(error) if error.kind() == ErrorKind::AddrInUse => return Ok(Bound::InUse),
             Err(source) if source.kind() == ErrorKind::PermissionDenied => {

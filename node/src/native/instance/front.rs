@@ -23,6 +23,7 @@ use tracing::Instrument;
 
 use crate::native::NativeNode;
 use crate::native::server::refused;
+use crate::native::shutdown::Resources;
 use crate::timer::TokioTimer;
 
 pub(super) struct Front {
@@ -36,6 +37,8 @@ pub(super) struct Front {
     reports: Router,
     state: watch::Sender<instance::State>,
     tasks: Mutex<JoinSet<()>>,
+    /// The libp2p listen addresses.
+    multiaddrs: Mutex<Vec<String>>,
 }
 
 #[derive(Clone)]
@@ -82,6 +85,7 @@ impl Front {
             reports,
             state: watch::Sender::default(),
             tasks: Mutex::default(),
+            multiaddrs: Mutex::default(),
         });
         front.respond_on(transport);
         front
@@ -98,10 +102,17 @@ impl Front {
         lock(&self.tasks).spawn(server.serve(listener, router.nest(REPORTS, self.reports.clone())));
     }
 
-    /// Waits until the port is free.
+    #[cfg(feature = "libp2p")]
+    pub(super) fn free_later(&self, multiaddrs: Vec<String>) {
+        *lock(&self.multiaddrs) = multiaddrs;
+    }
+
+    /// Waits until the ports are free.
     pub(super) async fn close(&self) {
         let mut tasks = std::mem::take(&mut *lock(&self.tasks));
         tasks.shutdown().await;
+        let multiaddrs = std::mem::take(&mut *lock(&self.multiaddrs));
+        Resources { server: None, multiaddrs, folder: None }.free(&self.client.cluster).await;
     }
 
     pub(super) fn route_to(&self, node: &NativeNode) {

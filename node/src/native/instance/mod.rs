@@ -2,11 +2,13 @@
 //!
 //! | Module | Contents |
 //! |---|---|
+//! | `peers` | The list of peers |
 //! | `binding` | Resolving the peers, and finding an address of its own |
 //! | `network` | Requests to other instances |
 //! | `home` | Where its record and its store are kept |
 //! | `directory` | Choosing a data directory |
 //! | `front` | The server that its nodes share |
+//! | `swarm`, `switch` | Listening and asking over libp2p, and the transport that its nodes share |
 //! | `recovery` | Recovering a cluster that has lost its quorum |
 
 mod binding;
@@ -15,19 +17,24 @@ mod directory;
 mod front;
 mod home;
 mod network;
+mod peers;
 mod recovery;
+#[cfg(feature = "libp2p")]
+mod swarm;
+#[cfg(feature = "libp2p")]
+pub(super) mod switch;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use paxoskv_core::instance::{self, Plan, Record, State};
 use paxoskv_core::{Cluster, Error, Seat, Settings, storage};
-use paxoskv_transport_ws::peers::{Peers, split};
+use paxoskv_transport_ws::peers::split;
 use paxoskv_transport_ws::{Server, Tls, WsConfig, WsTransport};
 use tokio::net::TcpListener;
 use tracing::Instrument;
 
-use super::addresses::{bind, default_to_tls};
+use super::addresses::{bind, default_to_tls, listen};
 use super::attempt::Attempt;
 use super::running::{Place, entropy};
 use super::start::CLUSTER_SIZE;
@@ -36,17 +43,22 @@ use crate::timer::TokioTimer;
 use front::Front;
 use home::Home;
 use network::Network;
+use peers::List;
 pub use recovery::Recovery;
 
 impl NativeBuilder {
     pub(super) async fn start_instance(mut self, attempt: &Attempt) -> Result<NativeNode, StartError> {
         let peers = self.check_peers()?;
         let plan = self.plan(&peers)?;
-        let names = peers.listed().iter().filter(|peer| !peer.is_ip()).map(|peer| peer.host.clone());
-        self.links.allow_hosts.extend(names);
         let mut tls = self.load_tls().await?;
-        if let Some(name) = peers.name() {
-            tls = tls.with_shared_name(&name.host);
+        if !peers.is_libp2p() {
+            tls = peers.hosts.name().into_iter().fold(tls, |tls, name| tls.with_shared_name(&name.host));
+        }
+        let names = peers.hosts.listed().iter().filter(|peer| !peer.is_ip()).map(|peer| peer.host.clone());
+        self.links.allow_hosts.extend(names);
+        #[cfg(feature = "libp2p")]
+        if peers.is_libp2p() {
+            self = self.libp2p_only();
         }
         let listener = match std::mem::replace(&mut self.listen, Listen::Default) {
             Listen::Listener(listener) => Some(listener),
@@ -55,15 +67,29 @@ impl NativeBuilder {
         };
         let home = Home::new(&self)?;
         let routes = std::mem::take(&mut self.routes);
-        let client = self.node_of_instance(None, &tls).routes(routes).start_parts().await?.0;
+        let client =
+            NativeBuilder { default_timeout: self.default_timeout, ..self.node_of_instance(None, &tls) };
+        let client = client.routes(routes).start_parts().await?.0;
         let unclaimed = attempt.guard(&client);
         let links = WsConfig { max_relays: 0, ..self.links.clone() };
         let has_probes = cfg_select! { feature = "_http" => self.http, _ => false };
         let (transport, reports) = WsTransport::with_tls(links, tls.clone())?;
-        let network = Network { peers: Some(peers.clone()), fetcher: transport.fetcher() };
+        let network =
+            Network { peers: Some(peers.clone()), fetcher: transport.fetcher(), secret: self.secret.clone() };
         let front = Front::new(&client, transport, reports, has_probes);
         let server = self.budget().server(tls.clone());
-        let mut host = Host { options: self, peers, tls, server, front, home, address: None, record: None };
+        let mut host = Host {
+            options: self,
+            peers,
+            tls,
+            server,
+            front,
+            home,
+            address: None,
+            record: None,
+            #[cfg(feature = "libp2p")]
+            swarm: None,
+        };
         host.record = host.try_open(listener).await?;
         let (place, front) = (host.place(), Arc::clone(&host.front));
         let (responder, timer) = (front.responder.clone(), TokioTimer::new());
@@ -76,7 +102,7 @@ impl NativeBuilder {
     }
 
     /// Also completes the settings.
-    fn plan(&mut self, peers: &Peers) -> Result<Plan, Error> {
+    fn plan(&mut self, peers: &List) -> Result<Plan, Error> {
         if !self.has_settings {
             self.settings = Settings::for_peers();
         }
@@ -87,7 +113,7 @@ impl NativeBuilder {
             return Err(Error::invalid(format!("a cluster has 1 to {} seats", Seat::MAX)));
         }
         Ok(Plan {
-            size: peers.size(wanted_size),
+            size: peers.hosts.size(wanted_size),
             wanted_size,
             replace_after: self.settings.auto_replace.unwrap_or_default(),
             is_elastic: self.is_elastic,
@@ -97,14 +123,13 @@ impl NativeBuilder {
     }
 
     /// Refuses the options that an instance decides itself.
-    fn check_peers(&self) -> Result<Peers, Error> {
+    fn check_peers(&self) -> Result<List, Error> {
         let conflicts = [
             ("seat", self.seat.is_some() || self.stands_in.is_some()),
             ("spare", self.spare),
             ("join", self.join.is_some()),
             ("any_cluster", self.cluster.is_none()),
             ("memory_in", matches!(self.keep, Keep::Memory(_))),
-            ("libp2p", cfg_select! { feature = "libp2p" => self.libp2p.wanted, _ => false }),
         ];
         if let Some((option, _)) = conflicts.iter().find(|(_, is_set)| *is_set) {
             return Err(Error::invalid(format!(
@@ -115,19 +140,27 @@ impl NativeBuilder {
         if self.certificate.is_some() || self.ca_file.is_some() {
             peers.iter_mut().for_each(default_to_tls);
         }
-        Peers::parse(&peers).map_err(|why| Error::invalid(format!("peers: {why}")))
+        let peers = List::parse(&peers).map_err(|why| Error::invalid(format!("peers: {why}")))?;
+        #[cfg(feature = "libp2p")]
+        if self.libp2p.wanted && !peers.is_libp2p() {
+            return Err(Error::invalid(
+                "`peers` cannot be used with `libp2p` unless they are multiaddrs, such as /ip4/10.0.0.1/tcp/7411",
+            ));
+        }
+        Ok(peers)
     }
 
-    /// A builder for one of the instance's two nodes. Only the one with the store has an `address`.
+    /// A builder for one of the instance's two nodes. Only the one with the store may have an `address`.
     fn node_of_instance(&self, address: Option<SocketAddr>, tls: &Tls) -> Self {
         Self {
-            quota: self.quota.filter(|_| address.is_some()),
             listen: Listen::Shared(address, tls.clone()),
             secret: self.secret.clone(),
             max_open_files: self.max_open_files,
             links: self.links.clone(),
             settings: self.settings.clone(),
-            default_timeout: self.default_timeout.filter(|_| address.is_none()),
+            by_ws: self.by_ws,
+            #[cfg(feature = "libp2p")]
+            libp2p: self.libp2p.without_options(),
             #[cfg(feature = "_http")]
             http: self.http,
             ..native(self.cluster.clone().unwrap_or_default()).join_nobody()
@@ -172,7 +205,7 @@ impl instance::Node for NativeNode {
 
 struct Host {
     options: NativeBuilder,
-    peers: Peers,
+    peers: List,
     tls: Tls,
     server: Server,
     front: Arc<Front>,
@@ -180,26 +213,42 @@ struct Host {
     address: Option<SocketAddr>,
     /// The record that `start` has found, until the core takes it.
     record: Option<Record>,
+    #[cfg(feature = "libp2p")]
+    swarm: Option<swarm::Swarm>,
 }
 
 impl Host {
-    /// Serves on `listener`, or else on a listed address, and opens a directory. Returns `None` without an address.
-    async fn try_open(&mut self, listener: Option<TcpListener>) -> Result<Option<Record>, StartError> {
-        let listener = match listener {
+    fn serve(&mut self, listener: TcpListener) {
+        self.address = listener.local_addr().ok();
+        self.front.serve(self.server.clone(), listener);
+    }
+
+    /// Listens on a listed address, unless it was given one, and opens a directory. Returns `None` without an address.
+    async fn try_open(&mut self, given: Option<TcpListener>) -> Result<Option<Record>, StartError> {
+        #[cfg(feature = "libp2p")]
+        if self.peers.is_libp2p() {
+            let record = self.try_open_swarm().await?;
+            given.into_iter().for_each(|listener| self.serve(listener));
+            return Ok(record);
+        }
+        let listener = match given {
             Some(listener) => Some(listener),
-            None => binding::bind_listed(&self.peers, self.options.secret.is_some()).await?,
+            None => binding::bind_listed(&self.peers, self.options.secret.is_some(), listen).await?,
         };
         let Some(listener) = listener else { return Ok(None) };
         let record = self.home.open(&self.options).await?;
-        self.address = listener.local_addr().ok();
-        self.front.serve(self.server.clone(), listener);
+        self.serve(listener);
         Ok(Some(record))
     }
 
     fn place(&self) -> Place {
         let scheme = if self.tls.has_certificate() { "wss://" } else { "" };
         let join_addresses = self.address.iter().map(|address| format!("{scheme}{address}")).collect();
-        Place { address: self.address, join_addresses, folder: self.home.path() }
+        let multiaddrs = cfg_select! {
+            feature = "libp2p" => self.swarm.iter().flat_map(|swarm| swarm.multiaddrs.clone()).collect(),
+            _ => Vec::new(),
+        };
+        Place { address: self.address, join_addresses, multiaddrs, folder: self.home.path() }
     }
 }
 
@@ -234,6 +283,9 @@ impl instance::Host for Host {
         let builder = self.options.node_of_instance(self.address, &self.tls).seat(seat.get());
         let builder = NativeBuilder {
             keep: self.home.keep(),
+            quota: self.options.quota,
+            #[cfg(feature = "libp2p")]
+            libp2p: builder.libp2p.sharing(self.swarm.as_ref().map(|swarm| swarm.handle.for_node())),
             cluster_size: size,
             no_bootstrap: size.is_none(),
             ..builder

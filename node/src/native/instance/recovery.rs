@@ -63,13 +63,14 @@ impl NativeBuilder {
     /// [`Error::Refused`] if the address gives no usable answer.
     #[doc(hidden)]
     pub async fn recover_at(self, mut address: String) -> Result<Recovery, StartError> {
-        self.check_join(&address)?;
-        if self.ca_file.is_some() {
+        let options = cfg_select! { feature = "libp2p" => self.libp2p(), _ => self };
+        options.check_join(&address)?;
+        if options.ca_file.is_some() {
             default_to_tls(&mut address);
         }
-        let tls = self.load_tls().await?;
-        let fetcher = WsTransport::with_tls(self.links, tls)?.0.fetcher();
-        let (network, cluster) = (Network { peers: None, fetcher }, self.cluster);
+        let tls = options.load_tls().await?;
+        let fetcher = WsTransport::with_tls(options.links, tls)?.0.fetcher();
+        let (network, cluster) = (Network { peers: None, fetcher, secret: options.secret }, options.cluster);
         let plan = plan_recovery_at(&network, &address, cluster.as_deref()).await?;
         Ok(Recovery { plan, coordinator: Coordinator::Remote { network, address, cluster } })
     }

@@ -8,7 +8,7 @@ use paxoskv::{Error, NativeBuilder, NativeNode, Secret, Settings, StartError, na
 use tokio::net::TcpListener;
 
 /// Addresses of this test's own, because the whole loopback network is local on Linux.
-fn peers(test: u8) -> Vec<String> {
+pub(super) fn peers(test: u8) -> Vec<String> {
     let id = std::process::id();
     (1..=3).map(|n| format!("127.{}.{}.{}:7401", 1 + id % 250, id / 250 % 250, test * 10 + n)).collect()
 }
@@ -25,7 +25,7 @@ async fn start(count: usize, peers: &[String], data: &Path) -> Vec<NativeNode> {
 }
 
 #[cfg(target_os = "linux")]
-async fn until_seated(nodes: &[NativeNode]) {
+pub(super) async fn until_seated(nodes: &[NativeNode]) {
     while nodes.iter().any(|node| node.seat().is_none()) {
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }

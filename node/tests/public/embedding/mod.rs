@@ -3,6 +3,7 @@
 mod decoding;
 mod failover;
 mod instances;
+mod libp2p_instances;
 mod lifecycle;
 mod locks_and_timeouts;
 mod recipes;
