@@ -164,11 +164,13 @@ fn processes() -> Vec<Part> {
             .needs(&[SCRIPTS])
             .after(&["build/previous", "build/package"])
             .reads(&["web"]),
-        network("network/jobs", || Subset::Jobs.run(Tier::Default))
-            .needs(&[SCRIPTS])
-            .after(&["build/package"])
-            .reads(&["web"])
-            .queue(Queue::Waiting),
+        network("network/jobs", || {
+            npm::install("tests/e2e/network/pm2").and_then(|()| Subset::Jobs.run(Tier::Default))
+        })
+        .needs(&[SCRIPTS, Tools(&[KUBERNETES_VALIDATE])])
+        .after(&["build/package"])
+        .reads(&["web"])
+        .queue(Queue::Waiting),
     ]
 }
 
@@ -231,6 +233,11 @@ fn long() -> Vec<Part> {
         python("long/tooz", || integrations::tooz(&nextest::program())),
         python("long/patroni", || integrations::patroni(&nextest::program())).needs(&[Tools(&[POSTGRES])]),
         python("long/patroni-etcd", integrations::patroni_on_etcd).needs(&[Tools(&[POSTGRES])]),
+        e2e("long/deployments", || Subset::Jobs.run(Tier::Long))
+            .needs(NAMESPACES)
+            .needs(&[SCRIPTS, Tools(&[KUBERNETES_VALIDATE])])
+            .reads(&["tests/e2e/network"])
+            .queue(Queue::Waiting),
         npm("long/rolling-restarts", node::rolling_restarts),
         npm("long/workerd", || Subset::Workerd.run(Tier::Long)),
         browsers("long/tabs", || Subset::Tabs.run(Tier::Long)),

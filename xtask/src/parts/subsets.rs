@@ -19,7 +19,7 @@ pub(super) enum Subset {
     Paths,
     /// With an earlier release, nginx and the npm package.
     Nemesis,
-    /// The tutorial about jobs, with the npm package.
+    /// Instances through deployments: the tutorial about jobs, elastic pods and pm2.
     Jobs,
     Partitions,
     WebKit,
@@ -45,7 +45,7 @@ const FILTERS: [(Subset, &str); 17] = [
     (Subset::Processes, "binary(cluster)"),
     (Subset::Paths, "binary(network) & test(/^(paths|foreign_relay)::/)"),
     (Subset::Nemesis, "binary(network) & test(/^(nemesis|counters)::/)"),
-    (Subset::Jobs, "binary(network) & test(/^deployment::job::/)"),
+    (Subset::Jobs, "binary(network) & test(/^deployment::(elastic|job|pm2)::/)"),
     (Subset::Partitions, "binary(network)"),
     (Subset::WebKit, r"binary(npm) & test(/\bwebkit\b/)"),
     (Subset::Devices, r"binary(npm) & test(/\bdevices\b/)"),
@@ -73,8 +73,7 @@ impl Subset {
             // Each test starts up to five browsers, so more would take too much memory.
             Self::Devices => Some(2),
             // These mostly wait.
-            Self::Jobs => Some(3),
-            Self::Integrations | Self::Upgrade | Self::Processes => Some(4),
+            Self::Jobs | Self::Integrations | Self::Upgrade | Self::Processes => Some(4),
             Self::Paths => Some(5),
             _ => None,
         }
@@ -105,5 +104,6 @@ impl Subset {
 
 /// The long tests of processes. They run one at a time, because the rolling restarts have tight timeouts.
 pub(super) fn long_processes() -> Result<(), String> {
-    run_tests(nextest::each_alone("binary(cluster) | binary(network)", Tier::Long)?.arg("--test-threads=1"))
+    let filter = format!("(binary(cluster) | binary(network)) - ({})", Subset::Jobs.filter());
+    run_tests(nextest::each_alone(&filter, Tier::Long)?.arg("--test-threads=1"))
 }

@@ -200,7 +200,7 @@ fn check_sets(client: &Printed) {
 }
 
 /// All holders share one monotonic clock. A delay only shortens the interval that a holder reports.
-fn check_locks(client: &Printed) {
+pub(super) fn check_locks(client: &Printed) {
     let field = |hold: &Json, name: &str| hold[name].as_f64().unwrap();
     let mut holds: Vec<Json> = events(client, "held").collect();
     println!("{} lock holders, {} abandoned", holds.len(), events(client, "abandoned").count());

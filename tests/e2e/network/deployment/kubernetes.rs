@@ -1,4 +1,4 @@
-//! Validates the manifest, and runs its container's command line without Kubernetes.
+//! Validates the manifests, and runs their containers' command lines without Kubernetes.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -8,11 +8,12 @@ use serde_json::{Value as Json, json};
 
 use super::{Lan, output, packaged};
 
-const MANIFEST: &str = "kubernetes.yaml";
+const STATEFUL_SET: &str = "kubernetes.yaml";
+const DEPLOYMENT: &str = "kubernetes-elastic.yaml";
 
-fn objects() -> Vec<Json> {
+fn objects(manifest: &str) -> Vec<Json> {
     let script = "import json, sys, yaml; print(json.dumps(list(yaml.safe_load_all(open(sys.argv[1])))))";
-    serde_json::from_str(&output(Command::new("python3").args(["-c", script]).arg(packaged(MANIFEST))))
+    serde_json::from_str(&output(Command::new("python3").args(["-c", script]).arg(packaged(manifest))))
         .unwrap()
 }
 
@@ -26,29 +27,53 @@ fn text(value: &Json) -> String {
 
 #[test]
 fn the_manifest_matches_the_schema() {
-    let options = ["--strict", "-k", "1.31", "-k", "1.37"];
-    let printed = output(Command::new("kubernetes-validate").args(options).arg(packaged(MANIFEST)));
-    // An unknown kind is only a warning.
-    assert_eq!(printed.matches("passed for resource").count(), 2 * objects().len(), "{printed}");
+    validate(STATEFUL_SET);
 }
 
-/// The pods of the StatefulSet, each on its own machine.
-struct Pods {
-    running: BTreeMap<u8, Process>,
-    lan: Lan,
+#[test]
+fn the_elastic_manifest_matches_the_schema() {
+    validate(DEPLOYMENT);
+}
+
+fn validate(manifest: &str) {
+    let options = ["--strict", "-k", "1.31", "-k", "1.37"];
+    let printed = output(Command::new("kubernetes-validate").args(options).arg(packaged(manifest)));
+    // An unknown kind is only a warning.
+    assert_eq!(printed.matches("passed for resource").count(), 2 * objects(manifest).len(), "{printed}");
+}
+
+/// The pods of a manifest, each on its own machine.
+pub(super) struct Pods {
+    pub(super) running: BTreeMap<u8, Process>,
+    pub(super) lan: Lan,
     objects: Vec<Json>,
     container: Json,
 }
 
 impl Pods {
+    /// For the StatefulSet.
     fn new() -> Self {
-        let objects = objects();
+        let objects = objects(STATEFUL_SET);
         let set = objects.iter().find(|object| object["kind"] == "StatefulSet").unwrap();
         assert_eq!((&set["spec"]["ordinals"]["start"], &set["spec"]["replicas"]), (&json!(1), &json!(3)));
         let (name, service) = (text(&set["metadata"]["name"]), text(&set["spec"]["serviceName"]));
         let container = set["spec"]["template"]["spec"]["containers"][0].clone();
         let lan = Lan::new(5, |n| format!("{name}-{n}.{service}"));
         Self { running: BTreeMap::new(), lan, objects, container }
+    }
+
+    /// For the Deployment, with one machine so far. Also returns the name of its headless service.
+    pub(super) fn of_deployment() -> (Self, String) {
+        let objects = objects(DEPLOYMENT);
+        let template =
+            &objects.iter().find(|object| object["kind"] == "Deployment").unwrap()["spec"]["template"];
+        let service = objects.iter().find(|object| object["spec"]["clusterIP"] == "None").unwrap();
+        assert_eq!(service["spec"]["publishNotReadyAddresses"], true);
+        assert_eq!(service["spec"]["selector"], template["metadata"]["labels"]);
+        let (name, container) =
+            (text(&service["metadata"]["name"]), template["spec"]["containers"][0].clone());
+        let lan = Lan::new(1, |n| format!("machine-{n}"));
+        (Self { running: BTreeMap::new(), lan, objects, container }, name)
     }
 
     fn environment(&self) -> BTreeMap<String, String> {
@@ -89,7 +114,7 @@ impl Pods {
         self.lan.start(pod, &variables, &arguments.map(resolve).collect::<Vec<_>>())
     }
 
-    fn start(&mut self, pod: u8) {
+    pub(super) fn start(&mut self, pod: u8) {
         let node = self.spawn(pod, items(&self.container["args"]).iter().map(text));
         node.logs("listening on");
         self.running.insert(pod, node);
@@ -100,7 +125,7 @@ impl Pods {
         self.running[&pod].end();
     }
 
-    fn wipe(&self, pod: u8) {
+    pub(super) fn wipe(&self, pod: u8) {
         std::fs::remove_dir_all(self.lan.path(&pod.to_string())).unwrap();
     }
 
@@ -109,7 +134,7 @@ impl Pods {
         self.spawn(pod, line.split(' ').map(str::to_owned)).end().done()
     }
 
-    fn passes(&self, pod: u8, probe: &str) -> bool {
+    pub(super) fn passes(&self, pod: u8, probe: &str) -> bool {
         let get = &self.container[probe]["httpGet"];
         self.lan.http_status(pod, &format!("{}{}", get["port"], text(&get["path"])), &[]) == "200"
     }

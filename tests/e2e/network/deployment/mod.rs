@@ -1,14 +1,18 @@
-//! The files in `packaging`, and machines without DNS.
+//! The files in `packaging`, what deployments do to instances, and machines without DNS.
 
+mod elastic;
 mod job;
+mod journal;
 mod kubernetes;
+mod pm2;
 mod systemd;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use paxoskv_harness::network::Network;
-use paxoskv_harness::processes::{Process, write_secret};
+use paxoskv_harness::processes::{Printed, Process, until, write_secret};
 use tempfile::TempDir;
 
 fn packaged(name: &str) -> PathBuf {
@@ -22,6 +26,18 @@ fn output(command: &mut Command) -> String {
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(output.status.success(), "{command:?}: {text}");
     text
+}
+
+/// Like [`until`], but slowly, for conditions that start a process.
+#[track_caller]
+fn poll(what: &str, mut is_met: impl FnMut() -> bool) {
+    until(what, || {
+        let met = is_met().then_some(());
+        if met.is_none() {
+            std::thread::sleep(Duration::from_millis(250));
+        }
+        met
+    });
 }
 
 /// Machines on one bridge that have a hosts file, but no name servers.
@@ -52,6 +68,19 @@ impl Lan {
         let script = r#"for f in hosts resolv.conf; do mount --bind "$0/$f" "/etc/$f"; done; exec env "$@""#;
         let mounts = ["unshare", "--mount", "sh", "-ec", script, &self.path("")].map(str::to_owned);
         Process::start_by(&[&self.network.on(machine)[..], &mounts[..], variables].concat(), arguments, b"")
+    }
+
+    /// Runs a client command on a machine, with the secret.
+    fn command(&self, machine: u8, line: &str) -> Printed {
+        let secret = [format!("PAXOSKV_SECRET_FILE={}", self.path("secret"))];
+        self.start(machine, &secret, &line.split(' ').collect::<Vec<_>>()).end()
+    }
+
+    /// Waits until the instance at `address` sees three seats, all of which vote.
+    #[track_caller]
+    fn wait_for_three_seats(&self, machine: u8, address: &str) {
+        let status = format!("status --timeout 2s --at {address}");
+        poll("three seats", || self.command(machine, &status).text().contains("3 of 3 seats"));
     }
 
     /// The status of a GET request from a machine to its own address.
