@@ -33,7 +33,14 @@ pub(super) async fn run(args: &NodeArgs, secret: &Option<Secret>) -> Result<Exit
     };
     let node = builder.start().await?;
     if args.shell {
-        return shell::run(std::slice::from_ref(&node), &banner(&node, args)).await;
+        let exit = shell::run(std::slice::from_ref(&node), &banner(&node, args)).await;
+        if args.elastic {
+            // The shell does not wait as long as a hand-over may take.
+            exit_within(HANDOVER_TIMEOUT + EXIT_TIMEOUT);
+            node.leave().await;
+            node.stopped().await?;
+        }
+        return exit;
     }
     info!("{}", banner(&node, args));
     let mut signals = signals::listen()?;
