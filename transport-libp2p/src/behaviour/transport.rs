@@ -71,8 +71,8 @@ impl Libp2pTransport {
         self.port.outstanding()
     }
 
-    /// Stops the warnings about failed dials, for an instance, which dials itself and explains its own waits. This is not
-    /// a stable API.
+    /// Stops the warnings about failed dials, for an instance, which dials itself and explains its own waits. This is
+    /// not a stable API.
     #[doc(hidden)]
     pub fn mute_dial_warnings(&self) {
         self.hub.is_muted.store(true, Relaxed);

@@ -51,8 +51,8 @@ impl NativeBuilder {
         let peers = self.check_peers()?;
         let plan = self.plan(&peers)?;
         let mut tls = self.load_tls().await?;
-        if !peers.is_libp2p() {
-            tls = peers.hosts.name().into_iter().fold(tls, |tls, name| tls.with_shared_name(&name.host));
+        if let Some(name) = peers.hosts.name() {
+            tls = tls.with_shared_name(&name.host);
         }
         let names = peers.hosts.listed().iter().filter(|peer| !peer.is_ip()).map(|peer| peer.host.clone());
         self.links.allow_hosts.extend(names);

@@ -57,7 +57,7 @@ impl NativeNode {
 }
 
 impl NativeBuilder {
-    /// Not part of the API: plans a recovery at the instance at `address`, without starting a node. This is for the CLI.
+    /// Not part of the API: plans a recovery at the instance at `address` without starting a node, for the CLI.
     ///
     /// # Errors
     /// [`Error::Refused`] if the address gives no usable answer.
