@@ -58,5 +58,8 @@ fn warns_of_a_restored_store_of_another_cluster() {
         assert_eq!(printed.status, Some(0), "{printed:?}");
     }
     let warning = start(&new, 1, 1, &["--data", &data]).logs("not using the store");
-    assert!([&data, old.name(), "--cluster"].iter().all(|words| warning.contains(words)), "{warning}");
+    assert!(
+        [data.as_str(), old.name(), "--cluster"].iter().all(|words| warning.contains(words)),
+        "{warning}"
+    );
 }
