@@ -28,8 +28,8 @@ export class Seat<Env = unknown> extends DurableObject<Env> {
   stop(options?: { erase?: boolean | undefined }): Promise<void>;
   status(): Promise<SeatReport>;
   /**
-   * Streams a consistent snapshot of all keys, as a file for `paxoskv restore`. Resolves once a quorum has agreed on
-   * the snapshot. `timeout` limits that wait, in milliseconds.
+   * Streams a consistent snapshot of the keys without a TTL or a session, as a file for `paxoskv restore`.
+   * Resolves once a quorum has agreed on the snapshot. `timeout` limits that wait, in milliseconds.
    */
   backup(options?: { timeout?: number | undefined }): Promise<ReadableStream<Uint8Array>>;
   /** The seat's own handle, for the methods of a subclass. Get it for each use, because a restart replaces it. */
