@@ -76,6 +76,8 @@ pub(crate) enum Command {
     View {
         reply: oneshot::Sender<NodeView>,
     },
+    /// Ends the transport's backoff.
+    Redial,
     /// Moves an observer to a recovered cluster.
     MoveTo {
         cluster: ClusterId,

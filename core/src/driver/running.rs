@@ -272,6 +272,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             Command::Spawn(task) => self.tasks.push(task),
             Command::Addresses { store, reply } => drop(reply.send(self.replica.addresses(store))),
             Command::View { reply } => drop(reply.send(self.replica.view())),
+            Command::Redial => self.transport.redial(),
             Command::MoveTo { cluster, done } => {
                 self.handle(Input::Tick);
                 self.replica.move_to(cluster);

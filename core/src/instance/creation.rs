@@ -102,7 +102,8 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
             return Ok(Progress::Blocked(reasons::addresses(&why)));
         }
         let answers = self.wait(self.ask_all(timeouts), Duration::MAX).await?.unwrap_or_default();
-        if answers.iter().any(|answer| self.proves_cluster(answer)) {
+        let is_invited = self.io.responder.read(|shared| shared.is_invited);
+        if is_invited || answers.iter().any(|answer| self.proves_cluster(answer)) {
             return Ok(Progress::Exists);
         }
         let reports = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());

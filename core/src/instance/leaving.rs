@@ -36,7 +36,7 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
         self.details.is_leaving = true;
         self.report.has_cluster |= self.node.as_ref().is_some_and(|node| node.cluster().id().is_some());
         self.publish_report();
-        if self.plan.is_elastic && !self.report.has_cluster && !self.report.attempt.is_empty() {
+        if self.plan.is_elastic && !self.report.has_cluster && self.record.is_some() && self.plan.size > 1 {
             // The others would otherwise have to assume that it has founded the cluster.
             self.io.sleep(WITHDRAWAL_TIME).await;
         }

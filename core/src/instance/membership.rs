@@ -29,6 +29,9 @@ const SURVEY_INTERVAL: Duration = Duration::from_secs(1);
 const IDLE_TICK: Duration = Duration::from_secs(5);
 const IDLE_SURVEY_INTERVAL: Duration = Duration::from_secs(30);
 
+/// How long a new roster counts as unfinished for a node that cannot tell. Seats that still cannot vote then say so.
+const SETTLING_TIME: Duration = Duration::from_secs(1);
+
 /// The least time between two lookups of the peers.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -231,7 +234,9 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
         let seat = if let Role::Holder(seat) = role { Some(seat) } else { None };
         let precedence = self.precedence(survey);
         self.yields = precedence.is_some();
-        let waits_for = precedence.or_else(|| self.obstacle(status, seat, has_caught_up, survey));
+        let is_unsettled = self.is_unsettled(&view, role).then(|| reasons::ROSTER.into());
+        let waits_for =
+            precedence.or_else(|| self.obstacle(status, seat, has_caught_up, survey)).or(is_unsettled);
         let is_ready = waits_for.is_none();
         // Without a quorum, the roster may be one from before this store was replaced.
         self.has_joined |= self.was_seated && seat.is_some() && status.quorum;
@@ -268,6 +273,18 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
                 Ok(if at_seat.is_some_and(is_empty) { step } else { Step::Wait })
             }
             _ => Ok(step),
+        }
+    }
+
+    /// Whether the roster may still depend on the seats of the previous one. Only a seat always learns when that ends.
+    fn is_unsettled(&mut self, view: &NodeView, role: Role) -> bool {
+        let (now, epoch) = (self.io.timer.now(), view.status.epoch);
+        let (known, until) = self.settling.unwrap_or((epoch, now));
+        let (_, until) =
+            *self.settling.insert((epoch, if known == epoch { until } else { now + SETTLING_TIME }));
+        match role {
+            Role::Holder(_) => !view.is_settled,
+            _ => now < until && (self.node.is_none() || !view.is_settled),
         }
     }
 

@@ -16,6 +16,7 @@ pub(super) const STORE: &str =
     "its store to catch up; if this lasts, check that the seats can reach it, and that its disk has space";
 pub(super) const OBSERVER: &str = "its own links to a quorum; if this lasts, check the seats' link limits";
 pub(super) const REPORTS: &str = "the reports of its peers, which take a few seconds at most";
+pub(super) const ROSTER: &str = "the seats to finish a change of the roster; if this lasts, see their logs";
 pub(super) const GROWTH: &str = "the cluster to grow onto its spares; if this lasts, see their logs";
 
 pub(super) fn addresses(why: &str) -> String {

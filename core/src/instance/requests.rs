@@ -34,6 +34,8 @@ pub(super) enum Request {
         directory: Id,
         at: u64,
     },
+    /// The cluster exists. Its seats may all be unlisted, so that no report would say so.
+    Invite {},
     /// The recovery has made this cluster.
     Follow {
         recovery: Id,
@@ -48,6 +50,7 @@ wire_enum!(Request, "a request to an instance" {
     3 => Seal { recovery, directory, cluster },
     4 => Page { directory, at },
     5 => Follow { recovery, recovered },
+    6 => Invite {},
 });
 
 #[derive(Clone, Debug)]

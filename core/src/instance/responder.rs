@@ -62,6 +62,8 @@ pub(super) struct Shared {
     pub(super) report: Report,
     /// An instance without a directory has no listener either, so nobody gets its report.
     pub(super) has_directory: bool,
+    /// Whether a peer has said that the cluster exists.
+    pub(super) is_invited: bool,
     /// Whether the last instance is about to stop.
     pub(super) is_hidden: bool,
     /// The last epoch for whose end the store is reserved.
@@ -172,6 +174,10 @@ impl Responder {
                 shared.reserved = shared.reserved.max(Some(epoch));
                 Reply::Done {}
             }),
+            Request::Invite {} => {
+                self.change(|shared| shared.is_invited = true);
+                Reply::Done {}
+            }
             Request::PlanRecovery { name: Some(name) } | Request::Recover { name: Some(name), .. }
                 if name != own_name =>
             {

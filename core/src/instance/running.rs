@@ -18,7 +18,7 @@ use super::{Host, MAX_PEERS, Network, Node, Plan, State};
 use crate::api::Cluster;
 use crate::random::Random;
 use crate::timer::Timer;
-use crate::types::{Error, Seat, Status};
+use crate::types::{Epoch, Error, Seat, Status};
 
 /// How long an instance waits before it logs for what.
 const EXPLAIN_AFTER: Duration = Duration::from_secs(2);
@@ -70,6 +70,8 @@ pub(super) struct Instance<'a, H: Host, N, C> {
     pub(super) has_joined: bool,
     /// Whether another cluster takes precedence over its own.
     pub(super) yields: bool,
+    /// The latest epoch, and until when its roster counts as new.
+    pub(super) settling: Option<(Epoch, Duration)>,
     /// Why lookups of the peers fail, and since when.
     pub(super) lookup_failure: Option<(String, Duration)>,
     state: State,
@@ -101,6 +103,7 @@ impl<'a, H: Host, N: Network, C: Timer> Instance<'a, H, N, C> {
             was_seated: false,
             has_joined: false,
             yields: false,
+            settling: None,
             lookup_failure: None,
             state: State::default(),
             waiting_since: None,
@@ -176,6 +179,8 @@ impl<'a, H: Host, N: Network, C: Timer> Instance<'a, H, N, C> {
         node.cluster().view().await;
         node.dial(&self.report.peers);
         self.node = Some(node);
+        // If this is the only seat, nobody else can tell the observer that it is back.
+        self.client.cluster().redial();
         self.publish_report();
         Ok(())
     }

@@ -25,6 +25,10 @@ impl Cluster {
         self.shared.known.clear();
     }
 
+    pub(crate) fn redial(&self) {
+        self.shared.send(Command::Redial).ok();
+    }
+
     pub(crate) fn session_grace(&self) -> Duration {
         self.shared.settings.session_grace
     }

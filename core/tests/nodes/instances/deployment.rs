@@ -180,6 +180,17 @@ impl Deployment {
         machines.iter().for_each(|machine| self.wipe(*machine));
     }
 
+    /// The machines whose directories know that the cluster exists.
+    pub(super) fn informed(&self) -> Vec<u32> {
+        let knows = |disk: &RefCell<Disk>| {
+            disk.borrow()
+                .record
+                .as_ref()
+                .is_some_and(|bytes| instance::Record::decode(bytes).unwrap().has_cluster())
+        };
+        self.disks.iter().filter(|(_, disk)| knows(disk)).map(|(machine, _)| *machine).collect()
+    }
+
     pub(super) fn plan_recovery(&mut self, machine: u32) -> Result<RecoveryPlan, Error> {
         let responder = self.running[&machine].process.responder.clone();
         self.world.run(async move { responder.plan_recovery().await })

@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use paxoskv_core::Timer;
+use paxoskv_core::replica::Contents;
 use paxoskv_support::dice::Dice;
 
 use super::deployment::{Deployment, address, addresses};
@@ -46,6 +47,8 @@ struct Run<'a> {
     leaving: BTreeSet<u32>,
     /// The machines whose instances have been ready.
     established: BTreeSet<u32>,
+    /// Whether every directory that knew the cluster has gone since the last check, so that a new one may be created.
+    is_abandoned: bool,
     heals_at: Option<Duration>,
     last_fault: Option<Duration>,
     log: Vec<String>,
@@ -69,7 +72,8 @@ impl<'a> Run<'a> {
         deployment.site.load_time.set(Duration::from_millis(dice.one_of([0, 0, 200, 1_500])));
         let dns_lag = dice.one_of([None, Some(0), Some(1), Some(5)]).map(Duration::from_secs);
         let log = vec![format!("seed {seed}: {:?}, DNS lag {dns_lag:?}", deployment.plan)];
-        let (oracle, listed, starts, leaving, established, heals_at, last_fault) = Default::default();
+        let (oracle, listed, starts, leaving, established, is_abandoned, heals_at, last_fault) =
+            Default::default();
         Self {
             deployment,
             oracle,
@@ -80,6 +84,7 @@ impl<'a> Run<'a> {
             starts,
             leaving,
             established,
+            is_abandoned,
             heals_at,
             last_fault,
             log,
@@ -115,6 +120,15 @@ impl<'a> Run<'a> {
         self.starts.insert(machine, self.now() + after);
     }
 
+    /// Whether this start would complete a fixed list of new instances, while only unlisted ones know the cluster.
+    fn would_create_second_cluster(&self, machine: u32) -> bool {
+        let (informed, mut listed) = (self.deployment.informed(), 1..=u32::from(self.deployment.plan.size));
+        self.dns_lag.is_none()
+            && informed.first().is_some_and(|first| !listed.contains(first))
+            && listed.contains(&machine)
+            && listed.all(|other| other == machine || self.deployment.running.contains_key(&other))
+    }
+
     fn start(&mut self, machine: u32) {
         self.note(format!("{machine} starts"));
         let appears = self.now() + self.dns_lag.unwrap_or_default();
@@ -142,12 +156,17 @@ impl<'a> Run<'a> {
 
     /// The process ends, and its directory goes with it.
     fn remove(&mut self, machine: u32, is_store_lost: bool) {
-        let node = self.deployment.running[&machine].process.node.borrow().clone();
-        self.oracle
-            .lost_stores
-            .borrow_mut()
-            .extend(node.and_then(|node| node.store()).filter(|_| is_store_lost));
+        if is_store_lost && let Ok(store) = Contents::read(self.deployment.examine(machine).1) {
+            self.oracle.lost_stores.borrow_mut().extend(store.stores);
+        }
         self.deployment.wipe(machine);
+        if self.deployment.informed().is_empty() {
+            self.is_abandoned = true;
+            self.deployment.site.rosters.take();
+            if !self.deployment.plan.is_elastic {
+                self.oracle.last_token.take();
+            }
+        }
         self.oracle.release(machine);
         self.leaving.remove(&machine);
         self.established.remove(&machine);
@@ -239,7 +258,11 @@ impl<'a> Run<'a> {
             self.deployment.heal();
         }
         for (machine, _) in Vec::from_iter(self.starts.extract_if(.., |_, at| *at <= now)) {
-            self.start(machine);
+            if self.would_create_second_cluster(machine) {
+                self.starts.insert(machine, now + STEP * 10);
+            } else {
+                self.start(machine);
+            }
         }
         if self.dns_lag.is_some() {
             let listed = self.listed.iter().filter(|(_, (from, until))| (*from..*until).contains(&now));
@@ -285,21 +308,26 @@ impl<'a> Run<'a> {
     /// Ends the faults, and checks the cluster. A seat that was killed needs a replacement, as in any deployment.
     fn check(&mut self) {
         self.deployment.site.lookup_failures.take();
-        while !self.leaving.is_empty() || !self.starts.is_empty() || self.heals_at.is_some() {
+        let end = self.now() + AFTERMATH;
+        while !self.leaving.is_empty()
+            || self.heals_at.is_some()
+            || !self.starts.is_empty() && self.now() < end
+        {
             self.step();
         }
-        let needs_all = !self.oracle.lost_stores.borrow().is_empty() || self.dice.chance(500);
+        let needs_all =
+            self.is_abandoned || !self.oracle.lost_stores.borrow().is_empty() || self.dice.chance(500);
         let wanted = if needs_all { self.deployment.plan.size.into() } else { 1 };
-        let is_empty = self.staying().is_empty();
-        (self.staying().len()..wanted).for_each(|_| self.add(Duration::ZERO));
+        (self.staying().len() + self.starts.len()..wanted).for_each(|_| self.add(Duration::ZERO));
         self.note("the faults end".into());
-        let has_lost_quorum = self.oracle.has_lost_quorum(&self.deployment);
-        if is_empty {
-            self.forget_cluster(&BTreeSet::new());
-        }
-        if !self.become_ready(Duration::from_secs(if has_lost_quorum && !is_empty { 30 } else { 120 })) {
+        let has_lost_quorum = self.is_abandoned || self.oracle.has_lost_quorum(&self.deployment);
+        if !self.become_ready(Duration::from_secs(if has_lost_quorum { 30 } else { 120 })) {
             assert!(has_lost_quorum, "the cluster is dead: {}", self.deployment.describe());
             self.recover();
+        }
+        if std::mem::take(&mut self.is_abandoned) {
+            let cluster = self.deployment.running.values().next().unwrap().client.id();
+            self.deployment.written.borrow_mut().retain(|(_, id)| Some(*id) == cluster);
         }
         self.deployment.assert_nothing_lost();
     }
@@ -307,7 +335,11 @@ impl<'a> Run<'a> {
     fn recover(&mut self) {
         let disks = self.deployment.running.values().filter_map(|running| running.process.disk.as_ref());
         let stored: BTreeSet<u64> = disks.flat_map(|disk| disk.borrow().keys.clone()).collect();
-        let callers = [(); 2].map(|()| self.dice.pick(&self.staying()).unwrap());
+        let is_unlisted =
+            |machine: &u32| self.dns_lag.is_none() && *machine > self.deployment.plan.size.into();
+        let unlisted = Vec::from_iter(self.deployment.informed().into_iter().filter(is_unlisted));
+        let choices = if unlisted.is_empty() { self.staying() } else { unlisted };
+        let callers = [(); 2].map(|()| self.dice.pick(&choices).unwrap());
         self.note(format!("{callers:?} recover"));
         let plan = match self.deployment.plan_recovery(callers[0]) {
             Ok(plan) => plan,
@@ -317,8 +349,9 @@ impl<'a> Run<'a> {
                 return assert!(is_ready, "{error}: {}", self.deployment.describe());
             }
         };
-        self.forget_cluster(&stored);
+        self.deployment.site.rosters.take();
         let mut kept = self.deployment.written.take();
+        kept.retain(|(key, _)| stored.contains(key));
         for call in callers.map(|caller| self.deployment.begin_recovery(caller, &plan)) {
             self.deployment.world.pass_until(Duration::from_secs(600), || call.is_done());
             assert_eq!(call.take(), Ok(()), "{}", self.deployment.describe());
@@ -328,12 +361,6 @@ impl<'a> Run<'a> {
         kept.iter_mut().for_each(|(_, id)| *id = cluster);
         self.deployment.written.borrow_mut().extend(kept);
         self.tally.recoveries += 1;
-    }
-
-    /// Keeps only these keys of the cluster so far.
-    fn forget_cluster(&mut self, stored: &BTreeSet<u64>) {
-        self.deployment.written.borrow_mut().retain(|(key, _)| stored.contains(key));
-        self.deployment.site.rosters.take();
     }
 
     fn run(mut self) {

@@ -1,6 +1,7 @@
 //! What must hold in a deployment whose instances write and take a lock all the time.
 //!
-//! A lock never has two holders, and its tokens rise. Nothing excuses that.
+//! A lock never has two holders, and nothing excuses that. Its tokens rise, unless instances that are not elastic have
+//! lost every directory.
 //!
 //! Whenever the faults have ended, every instance becomes ready and reads every acknowledged key. The only excuse is a
 //! *lost quorum*: so many stores of one roster are lost that the rest are no quorum. That roster is one of the last two
@@ -11,10 +12,12 @@
 //! * a departure at whose end no instance stays that has been ready, or that the leaver has reported as failed. Only a
 //!   recent kill or partition excuses such a failure.
 //!
-//! After a lost quorum, a recovery must succeed, and keep every acknowledged key that a running instance had stored.
+//! After a lost quorum, a recovery must succeed, and keep every acknowledged key that a running instance had stored. If
+//! no directory of the cluster is left at all, the new instances may create an empty one instead. As the manual says,
+//! the recovery is run at an unlisted instance if one survives, because new instances do not know its address.
 //!
-//! Two things are never generated, because they are documented to give a second cluster: a DNS answer with only new
-//! instances while an old one runs, and a recovery during a partition.
+//! Two things are never generated, because they are documented to give a second cluster: a name or a list that leads
+//! only to new instances while an old one runs, and a recovery during a partition.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -30,7 +33,7 @@ use super::deployment::{Deployment, Running};
 #[derive(Default)]
 pub(super) struct Oracle {
     holders: RefCell<Vec<(u32, LockGuard)>>,
-    last_token: Cell<Option<Generation>>,
+    pub(super) last_token: Cell<Option<Generation>>,
     pub(super) grants: Cell<u64>,
     pub(super) lost_stores: RefCell<BTreeSet<StoreId>>,
 }

@@ -5,7 +5,8 @@ use std::time::Duration;
 use futures::StreamExt;
 use paxoskv_core::Timer;
 
-use super::deployment::{Deployment, LONG, addresses};
+use super::deployment::{Deployment, LONG, address, addresses};
+use super::host::client_name;
 
 /// Seats 1 and 2 are gone, and their peers have noticed.
 fn without_quorum(listed: u32) -> Deployment {
@@ -91,11 +92,17 @@ fn a_spare_alone_keeps_the_data() {
 #[test]
 fn instances_that_have_only_heard_of_a_cluster_start_an_empty_one() {
     let mut deployment = Deployment::ready(3);
-    for machine in [1, 2, 3, 1, 2, 3] {
+    // Instance 1 gets a report, but no link.
+    [address(1), client_name(&address(1))]
+        .iter()
+        .for_each(|from| deployment.site.network.cut(from, &address(3)));
+    (1..=2).for_each(|machine| deployment.wipe(machine));
+    for machine in [1, 3, 2, 1] {
         deployment.wipe(machine);
         deployment.start(machine);
         deployment.pass(2.5);
     }
+    deployment.heal();
     deployment.pass(20.0);
     assert!(deployment.state(1).waits_for.unwrap().contains("paxoskv recover"));
     deployment.written.take();
@@ -147,7 +154,7 @@ fn a_holder_stops_before_its_lock_is_granted_again_with_a_higher_token() {
         let waiter = deployment.world.begin(deployment.running[&3].client.lock("job"));
         deployment.recover(3);
         let other = deployment.running[&3].client.lock("other").timeout(Duration::from_secs(1));
-        deployment.world.run(other).unwrap();
+        drop(deployment.world.run(other).unwrap());
         deployment.world.pass_until(LONG, || waiter.is_done());
         assert!(!guard.is_held(), "at {:?} with {ttl:?}", deployment.world.timer.now());
         assert!(waiter.take().unwrap().token() > guard.token());
@@ -216,7 +223,7 @@ fn an_interrupted_recovery_can_be_repeated() {
         deployment.kill(3);
         deployment.start(3);
         deployment.pass(15.0);
-        if deployment.seated().is_empty() {
+        if !deployment.state(3).is_ready {
             deployment.recover(1);
         }
         deployment.wait_until_ready();
@@ -236,7 +243,7 @@ fn a_session_gets_its_ttl_even_if_the_survivor_has_missed_its_lock() {
     let guard = deployment.world.run(holder.lock("job").bound_to(&session)).unwrap();
     (1..=2).for_each(|machine| deployment.wipe(machine));
     deployment.recover(3);
-    deployment.world.run(deployment.running[&3].client.lock("job")).unwrap();
+    let _next = deployment.world.run(deployment.running[&3].client.lock("job")).unwrap();
     assert!(!guard.is_held());
 }
 

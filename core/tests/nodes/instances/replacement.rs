@@ -254,3 +254,14 @@ fn seats_move_to_hosts_that_have_none() {
     }
     assert_eq!(deployment.seated(), [1_003, 2_001, 3_001]);
 }
+
+#[test]
+fn seats_that_are_not_listed_invite_a_new_instance() {
+    let mut deployment = Deployment::ready(3);
+    (4..=6).for_each(|machine| deployment.start(machine));
+    deployment.wait_until_ready();
+    deployment.remove(&[1, 2, 3]);
+    deployment.start(1);
+    deployment.wait_until_ready();
+    deployment.assert_nothing_lost();
+}
