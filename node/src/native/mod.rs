@@ -95,6 +95,8 @@ pub fn native(cluster: impl Into<String>) -> NativeBuilder {
         certificate: None,
         #[cfg(feature = "_ws")]
         ca_file: None,
+        #[cfg(feature = "_ws")]
+        shared_name: None,
         max_open_files: usize::MAX,
         #[cfg(feature = "_ws")]
         links: WsConfig::default(),
@@ -157,6 +159,8 @@ pub struct NativeBuilder {
     certificate: Option<(PathBuf, PathBuf)>,
     #[cfg(feature = "_ws")]
     ca_file: Option<PathBuf>,
+    #[cfg(feature = "_ws")]
+    shared_name: Option<String>,
     max_open_files: usize,
     #[cfg(feature = "_ws")]
     links: WsConfig,

@@ -111,6 +111,13 @@ impl NativeBuilder {
         self
     }
 
+    /// Not part of the API: accepts a certificate for this name at any IP address. This is for the CLI.
+    #[doc(hidden)]
+    pub fn shared_name(mut self, name: impl Into<String>) -> Self {
+        self.shared_name = Some(name.into());
+        self
+    }
+
     /// Allows web pages from an origin, such as `https://example.org`, to connect. Call it once for each origin.
     pub fn allow_origin(mut self, origin: impl Into<String>) -> Self {
         self.links.allow_origins.push(origin.into());
@@ -167,7 +174,7 @@ impl NativeBuilder {
         if let Some(file) = self.ca_file.clone() {
             tls = tls.with_ca_file(file).await?;
         }
-        Ok(match self.only_joined_name() {
+        Ok(match self.shared_name.clone().or_else(|| self.only_joined_name()) {
             Some(name) => tls.with_shared_name(&name),
             None => tls,
         })

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 #![cfg(target_os = "linux")]
 
+mod addresses;
 mod counters;
 mod dead_waiters;
 mod deployment;

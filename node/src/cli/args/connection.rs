@@ -38,6 +38,9 @@ pub(crate) struct ConnectionArgs {
     /// The session grace that the user has set. Without one, the client follows the seats.
     #[arg(skip)]
     pub(crate) session_grace: Option<Duration>,
+    /// The DNS name that has led to the IP addresses at which the client joins.
+    #[arg(skip)]
+    pub(crate) shared_name: Option<String>,
 }
 
 impl ConnectionArgs {

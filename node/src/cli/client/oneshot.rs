@@ -156,6 +156,9 @@ pub(crate) async fn observer_with(
     if let Some(file) = &connection.ca_file {
         builder = builder.ca_file(file);
     }
+    if let Some(name) = &connection.shared_name {
+        builder = builder.shared_name(name);
+    }
     let mut settings = connection.sizes.for_client();
     if let Some(session_grace) = connection.session_grace {
         settings = Settings { session_grace, suspend_after: session_grace / 2, ..settings };

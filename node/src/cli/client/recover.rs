@@ -8,7 +8,7 @@ use paxoskv::{Error, NativeBuilder, Recovery, Secret, StartError, native};
 use tokio::time::timeout;
 
 use super::deadline::Deadline;
-use super::oneshot;
+use super::{addresses, oneshot};
 use crate::cli::args::{ConnectionArgs, RecoverArgs};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, logs};
@@ -18,7 +18,7 @@ const PLAN_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) async fn run(args: RecoverArgs) -> Result<Exit, Failure> {
     let mut deadline = Deadline::after(Some(args.timeout));
-    let recovery = deadline.limit(plan(&args.connection)).await?;
+    let recovery = deadline.limit(plan(&args.connection, deadline)).await?;
     let mut summary = summary(&recovery);
     logs::print_now(&if args.json { summary.to_string() } else { recovery.to_string() });
     if !args.yes {
@@ -40,9 +40,9 @@ pub(crate) async fn run(args: RecoverArgs) -> Result<Exit, Failure> {
 }
 
 /// Returns the plan of the first instance that answers.
-async fn plan(connection: &ConnectionArgs) -> Result<Recovery, Failure> {
+async fn plan(connection: &ConnectionArgs, deadline: Deadline) -> Result<Recovery, Failure> {
     let (secret, mut reasons) = (oneshot::read_secret(connection).await?, Vec::new());
-    for address in oneshot::addresses(connection) {
+    for address in addresses::find(connection, &secret, deadline).await.all() {
         let why = match timeout(PLAN_TIMEOUT, client(connection, &secret).recover_at(address.clone())).await {
             Ok(Ok(recovery)) => return Ok(recovery),
             Ok(Err(StartError::Cluster(Error::Refused { why }))) => why,

@@ -166,6 +166,7 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
     let connection = ConnectionArgs {
         at: args.join.clone(),
         peers: Vec::new(),
+        shared_name: None,
         cluster: Some(args.cluster.clone()),
         cluster_size: None,
         secret_file: None,

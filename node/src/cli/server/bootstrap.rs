@@ -65,6 +65,7 @@ fn node_args(args: BootstrapArgs) -> NodeArgs {
     NodeArgs {
         seat: Some(SeatArg::Seat(1)),
         peers: Vec::new(),
+        elastic: false,
         ticket: None,
         shell: args.shell,
         cluster: args.cluster,

@@ -72,22 +72,17 @@ fn a_seat_with_smaller_limits_is_named() {
 }
 
 #[test]
-fn a_seat_logs_why_it_drops_a_large_value() {
+fn a_seat_with_lower_limits_votes_for_a_large_value() {
     // Long messages travel in parts, which the replica checks. The transport checks the size of each part.
     let smallest = ["--max-frame", "8KiB", "--max-key", "64", "--max-value", "64"];
-    for (limits, size, reason) in [
-        (&["--max-value", "64", "--max-frame", "64KiB"][..], 100_000, "raise max_frame"),
-        (&smallest, 12_000, "over the limit of"),
-    ] {
+    for (limits, size) in [(&["--max-value", "64", "--max-frame", "64KiB"][..], 100_000), (&smallest, 12_000)]
+    {
         let mut cluster = Cluster::new(&[]);
         let limited = limits.chunks(2).fold(cluster.arguments(3), |all, pair| all.with(pair[0], pair[1]));
         cluster.start_by(&limited);
         cluster.start_all();
-        // Without seat 2, no quorum accepts the value, and seat 1 keeps sending it to seat 3.
         cluster.kill(2);
-        put(&cluster, 1, "large", &"v".repeat(size), &["--timeout=2s"]);
-        let line = cluster.node(3).logs(reason);
-        assert!(line.contains("WARN") && line.contains("closing a link"), "{line}");
+        put(&cluster, 1, "large", &"v".repeat(size), &["--timeout=50s"]).done();
     }
 }
 

@@ -1,7 +1,5 @@
 //! An operator's tasks: backups, quotas and diagnosis.
 
-#[cfg(target_os = "linux")]
-mod addresses;
 mod backup;
 mod mistakes;
 mod quota;

@@ -12,13 +12,16 @@ use tokio::time::timeout;
 
 use super::Finding;
 use super::stores::Client;
+use crate::cli::args::ConnectionArgs;
 use crate::cli::client::identity::{Answer, Identity, accepts, identify};
 
-/// Reports the names that lead to several clusters, or whose nodes could not be compared.
+/// Reports the names that lead to several clusters, or to nodes that are not trusted.
 pub(super) async fn check(client: &Client<'_>, given: &[String]) -> Vec<(String, Finding)> {
     let &Client { connection, secret, limit } = client;
     let each = given.iter().map(async |name| {
         let addresses = Some(resolve(name, limit).await).filter(|all| all.len() > 1)?;
+        let shared_name = name.parse::<Address>().ok().map(|address| address.host);
+        let connection = &ConnectionArgs { shared_name, ..connection.clone() };
         let answers = addresses.into_iter().map(async |at| {
             let answer = match accepts(&at, limit).await {
                 true => identify(connection, secret, std::slice::from_ref(&at), limit).await,
@@ -83,9 +86,8 @@ fn verdict(name: &str, answers: &[(String, Answer)]) -> Option<Finding> {
         )));
     }
     (!untrusted.is_empty()).then(|| {
-        Ok(format!(
-            "the nodes of {name} were not all compared, because TLS fails at {}; to compare them, add each node's IP \
-             address to its certificate",
+        Err(format!(
+            "TLS fails at {}, to which {name} leads; give each node a trusted certificate for that name",
             untrusted.join(", ")
         ))
     })
