@@ -271,7 +271,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             Command::Problems(problems) => self.replica.set_problems(problems),
             Command::Spawn(task) => self.tasks.push(task),
             Command::Addresses { store, reply } => drop(reply.send(self.replica.addresses(store))),
-            Command::View { reply } => drop(reply.send(self.replica.view())),
+            Command::View { reply } => drop(reply.send(self.replica.view(&self.transport))),
             Command::Redial => self.transport.redial(),
             Command::MoveTo { cluster, done } => {
                 self.handle(Input::Tick);

@@ -232,6 +232,9 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
             };
         }
         let seat = if let Role::Holder(seat) = role { Some(seat) } else { None };
+        if seat.is_some() {
+            self.link_observer(&view, survey);
+        }
         let precedence = self.precedence(survey);
         self.yields = precedence.is_some();
         let is_unsettled = self.is_unsettled(&view, role).then(|| reasons::ROSTER.into());
@@ -258,12 +261,14 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
             Role::Holder(_) if step == Step::Wait && (self.plan.is_elastic || self.lineage().is_growing) => {
                 Ok(run.seating.grow(scene, self.plan.wanted_size).unwrap_or(step))
             }
+            // The seats list only one spare with the last number.
+            Role::Spare
+                if self.claim() == Seat::new(Seat::MAX)
+                    && let Some(seat) = self.spare_seat().filter(|seat| seat.get() < Seat::MAX) =>
+            {
+                Ok(Step::Claim(seat))
+            }
             Role::Spare if !run.has_caught_up || step != Step::Wait => {
-                if let Some(seat) = self.spare_seat().filter(|seat| seat.get() < Seat::MAX)
-                    && self.claim() == Seat::new(Seat::MAX)
-                {
-                    return Ok(Step::Claim(seat));
-                }
                 // A new spare passes through old rosters, and only a seat knows how far it has caught up.
                 let asking = self.client.cluster().status().timeout(REQUEST_TIMEOUT).into_future();
                 let at_seat = self.wait(asking, Duration::MAX).await?.and_then(Result::ok);
@@ -273,6 +278,16 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
                 Ok(if at_seat.is_some_and(is_empty) { step } else { Step::Wait })
             }
             _ => Ok(step),
+        }
+    }
+
+    /// Leads the observer to its own instance's seat, if that is unlisted. It may be the only one.
+    fn link_observer(&self, view: &NodeView, survey: &Survey) {
+        let Some(store) = self.details.store.as_ref().map(|store| store.id) else { return };
+        let is_linked = current_status(self.client.cluster()).is_some_and(|status| status.up() > 0);
+        if self.grows() && !is_linked && survey.has_asked_listed() && !survey.is_listed(store) {
+            let own = view.addresses.iter().filter(|(other, _)| *other == store);
+            own.for_each(|(_, addresses)| self.client.dial(addresses));
         }
     }
 

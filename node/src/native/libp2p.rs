@@ -13,7 +13,7 @@ use paxoskv_transport_libp2p::{Identity, Libp2pConfig, Libp2pTransport, Reachabi
 #[cfg(doc)]
 use super::NativeNode;
 use super::addresses::default_multiaddr;
-use super::instance::switch::Handle;
+use super::switch::Handle;
 use super::{NativeBuilder, StartError, identity};
 
 /// How many ports a seat tries if it may choose any.

@@ -24,6 +24,8 @@ mod start;
 mod start_error;
 #[cfg(feature = "libp2p-behaviour")]
 mod swarm;
+#[cfg(feature = "libp2p")]
+mod switch;
 mod unclaimed;
 #[cfg(feature = "_ws")]
 mod ws;

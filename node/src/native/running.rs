@@ -97,7 +97,7 @@ pub(crate) struct Parts {
     pub(crate) libp2p: Option<Libp2pTransport>,
     /// The libp2p transport of its instance, in place of `libp2p`.
     #[cfg(feature = "libp2p")]
-    pub(crate) shared: Option<super::instance::switch::Handle>,
+    pub(crate) shared: Option<super::switch::Handle>,
     /// The addresses to dial at startup.
     pub(crate) join: Vec<String>,
 }

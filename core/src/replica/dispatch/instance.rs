@@ -4,22 +4,28 @@ use crate::replica::Replica;
 use crate::replica::client::status;
 use crate::replica::peers::Membership;
 use crate::replica::runtime::Output;
+use crate::transport::Transport;
 use crate::types::{ClusterId, Effect, Error, NodeView, SeatState, SeatStatus};
 
 impl Replica {
     /// Also marks the node as part of an instance.
-    pub(crate) fn view(&mut self) -> NodeView {
+    pub(crate) fn view(&mut self, transport: &impl Transport) -> NodeView {
         self.peers.is_in_instance = true;
         let status = status::current(&self.cx, &self.membership, &self.peers);
         let stores = || status.seats.iter().filter_map(|seat| seat.store);
         let is_lost = |seat: &&SeatStatus| seat.state == SeatState::Lost;
         let lost = status.seats.iter().filter(is_lost).filter_map(|seat| seat.store);
+        let addresses_of = |store| match self.peers.addresses_of(store) {
+            // A node announces its own only once it has a link.
+            none if none.is_empty() && store == self.cx.me.store => transport.addresses(),
+            announced => announced,
+        };
         NodeView {
             is_removed: self.membership.roster().has_removed(self.cx.me.store),
             is_settled: self.membership.previous().is_none(),
             has_copy: self.store.has_copy(),
             disputed: lost.filter(|store| !self.peers.is_lost_to_quorum(*store)).collect(),
-            addresses: stores().map(|store| (store, self.peers.addresses_of(store))).collect(),
+            addresses: stores().map(|store| (store, addresses_of(store))).collect(),
             status,
         }
     }

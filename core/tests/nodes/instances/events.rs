@@ -107,6 +107,10 @@ impl<'a> Run<'a> {
         self.deployment.running.keys().copied().filter(|machine| !self.leaving.contains(machine)).collect()
     }
 
+    fn is_unlisted(&self, machine: u32) -> bool {
+        self.dns_lag.is_none() && machine > self.deployment.plan.size.into()
+    }
+
     /// Schedules a new instance. With a fixed list, it takes a free address, or else is an unlisted spare.
     fn add(&mut self, after: Duration) {
         if self.staying().len() + self.starts.len() >= MAX_INSTANCES {
@@ -306,6 +310,7 @@ impl<'a> Run<'a> {
     }
 
     /// Ends the faults, and checks the cluster. A seat that was killed needs a replacement, as in any deployment.
+    /// New instances need a listed one to find the cluster.
     fn check(&mut self) {
         self.deployment.site.lookup_failures.take();
         let end = self.now() + AFTERMATH;
@@ -319,6 +324,11 @@ impl<'a> Run<'a> {
             self.is_abandoned || !self.oracle.lost_stores.borrow().is_empty() || self.dice.chance(500);
         let wanted = if needs_all { self.deployment.plan.size.into() } else { 1 };
         (self.staying().len() + self.starts.len()..wanted).for_each(|_| self.add(Duration::ZERO));
+        let has_listed =
+            self.staying().iter().chain(self.starts.keys()).any(|machine| !self.is_unlisted(*machine));
+        if !has_listed && self.staying().len() + self.starts.len() > 1 {
+            self.starts.insert(1, self.now());
+        }
         self.note("the faults end".into());
         let has_lost_quorum = self.is_abandoned || self.oracle.has_lost_quorum(&self.deployment);
         if !self.become_ready(Duration::from_secs(if has_lost_quorum { 30 } else { 120 })) {
@@ -335,9 +345,9 @@ impl<'a> Run<'a> {
     fn recover(&mut self) {
         let disks = self.deployment.running.values().filter_map(|running| running.process.disk.as_ref());
         let stored: BTreeSet<u64> = disks.flat_map(|disk| disk.borrow().keys.clone()).collect();
-        let is_unlisted =
-            |machine: &u32| self.dns_lag.is_none() && *machine > self.deployment.plan.size.into();
-        let unlisted = Vec::from_iter(self.deployment.informed().into_iter().filter(is_unlisted));
+        let unlisted = Vec::from_iter(
+            self.deployment.informed().into_iter().filter(|machine| self.is_unlisted(*machine)),
+        );
         let choices = if unlisted.is_empty() { self.staying() } else { unlisted };
         let callers = [(); 2].map(|()| self.dice.pick(&choices).unwrap());
         self.note(format!("{callers:?} recover"));

@@ -8,7 +8,7 @@ use paxoskv::{ClusterId, Error, Secret};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::oneshot;
+use super::observer;
 use crate::cli::args::ConnectionArgs;
 
 /// How long to wait for the observer to leave. It then continues in the background.
@@ -49,7 +49,7 @@ pub(crate) async fn identify(
     addresses: &[String],
     limit: Duration,
 ) -> Answer {
-    let Ok(node) = oneshot::observer_with(connection, secret.clone(), addresses).await else {
+    let Ok(node) = observer::start(connection, secret.clone(), addresses).await else {
         return Answer::Silent;
     };
     let status = tokio::select! {

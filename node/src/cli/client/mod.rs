@@ -29,6 +29,7 @@ mod erase_prefix;
 pub(super) mod identity;
 mod listings;
 mod misread;
+pub(super) mod observer;
 mod omitted;
 pub(super) mod oneshot;
 pub(super) mod operation;

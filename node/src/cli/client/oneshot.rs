@@ -5,12 +5,12 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures::StreamExt;
-use paxoskv::{Effect, Error, NativeNode, Secret, Settings, native};
+use paxoskv::{Effect, Error, NativeNode, Secret, Settings};
 
 use super::deadline::{Deadline, TIMEOUT};
 use super::unreachable::Unreachable;
 use super::value::Dash;
-use super::{addresses, operation};
+use super::{addresses, observer, operation};
 use crate::cli::args::{ConnectionArgs, Operation};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::logs;
@@ -133,46 +133,8 @@ pub(crate) async fn connect(
 ) -> Result<(NativeNode, Vec<String>), Failure> {
     let secret = deadline.limit(read_secret(connection)).await?;
     let addresses = addresses::find(connection, &secret, deadline).await.preferred();
-    let node = deadline.limit(observer_with(connection, secret, &addresses)).await?;
+    let node = deadline.limit(observer::start(connection, secret, &addresses)).await?;
     Ok((node, addresses))
-}
-
-/// Starts an observer that joins at `addresses`.
-pub(crate) async fn observer_with(
-    connection: &ConnectionArgs,
-    secret: Option<Secret>,
-    addresses: &[String],
-) -> Result<NativeNode, Failure> {
-    let mut builder = match connection.name() {
-        Some(name) => native(name),
-        None => native("").any_cluster(),
-    };
-    if let Some(size) = connection.cluster_size {
-        builder = builder.cluster_size(size);
-    }
-    if let Some(secret) = secret {
-        builder = builder.secret(secret);
-    }
-    if let Some(file) = &connection.ca_file {
-        builder = builder.ca_file(file);
-    }
-    if let Some(name) = &connection.shared_name {
-        builder = builder.shared_name(name);
-    }
-    let mut settings = connection.sizes.for_client();
-    if let Some(session_grace) = connection.session_grace {
-        settings = Settings { session_grace, suspend_after: session_grace / 2, ..settings };
-        builder = builder.keep_session_times();
-    }
-    builder = builder.settings(settings);
-    for address in addresses {
-        #[cfg(feature = "libp2p")]
-        if address.starts_with('/') {
-            builder = builder.libp2p();
-        }
-        builder = builder.join(address);
-    }
-    Ok(builder.start().await?)
 }
 
 /// Refines an `Unavailable` failure: the cluster has no quorum, no node answers, or the nodes refuse this one.

@@ -20,8 +20,8 @@ use super::leave::LEAVE_TIMEOUT;
 use super::spare;
 use crate::cli::args::{ConnectionArgs, NodeArgs};
 use crate::cli::client::deadline::TIMEOUT;
-use crate::cli::client::oneshot;
 use crate::cli::client::unreachable::Unreachable;
+use crate::cli::client::{observer, oneshot};
 use crate::cli::failure::{Exit, Failure, IN_USE};
 use crate::cli::system::signals;
 
@@ -175,7 +175,7 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
         sizes: args.common.limits.sizes,
         session_grace: None,
     };
-    let observer = oneshot::observer_with(&connection, secret.clone(), &args.join).await?;
+    let observer = observer::start(&connection, secret.clone(), &args.join).await?;
     let status = tokio::select! {
         status = first_status(&observer, &args.join) => status.map_err(Failure::from),
         refused = observer.cluster().refused() => Err(refused.into()),

@@ -12,7 +12,7 @@ use paxoskv::{NativeNode, Secret};
 use crate::cli::args::{ConnectionArgs, PassArgs, TicketArgs};
 use crate::cli::client::addresses::{self, is_loopback};
 use crate::cli::client::deadline::{Deadline, TIMEOUT};
-use crate::cli::client::oneshot;
+use crate::cli::client::{observer, oneshot};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, logs};
 
@@ -40,7 +40,7 @@ pub(crate) async fn run(args: TicketArgs) -> Result<Exit, Failure> {
     let secret = oneshot::read_secret(&connection).await?;
     let deadline = Deadline::after(Some(timeout.unwrap_or(TIMEOUT)));
     let addresses = addresses::find(&connection, &secret, deadline).await.preferred();
-    let node = oneshot::observer_with(&connection, secret.clone(), &addresses).await?;
+    let node = observer::start(&connection, secret.clone(), &addresses).await?;
     let ticket = tokio::select! {
         ticket = fetch(&node, &connection, secret.as_ref(), timeout.unwrap_or(TIMEOUT)) => ticket,
         refused = node.cluster().refused() => Err(refused.into()),

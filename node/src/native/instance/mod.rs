@@ -21,8 +21,6 @@ mod peers;
 mod recovery;
 #[cfg(feature = "libp2p")]
 mod swarm;
-#[cfg(feature = "libp2p")]
-pub(super) mod switch;
 
 use std::net::SocketAddr;
 use std::sync::Arc;

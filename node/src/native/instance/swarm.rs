@@ -12,10 +12,10 @@ use paxoskv_transport_libp2p::address::Address;
 use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport};
 
 use super::peers::List;
-use super::switch::{ASKING, Handle};
 use super::{Host, binding};
 use crate::native::StartError;
 use crate::native::addresses::listen;
+use crate::native::switch::{ASKING, Handle};
 
 /// The swarm in which an instance listens.
 pub(super) struct Swarm {

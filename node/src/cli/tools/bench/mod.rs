@@ -26,7 +26,7 @@ use crate::cli::args::BenchArgs;
 use crate::cli::client::deadline::Deadline;
 use crate::cli::client::deadline::TIMEOUT;
 use crate::cli::client::identity::accepts;
-use crate::cli::client::{addresses, oneshot};
+use crate::cli::client::{addresses, observer, oneshot};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output;
 use crate::cli::system::signals;
@@ -124,7 +124,7 @@ async fn connect(args: &BenchArgs, limit: Duration) -> Result<Vec<NativeNode>, F
         // Some of a ticket's addresses may be unreachable, and multiaddrs among the peers have not been probed.
         let is_unsure = by_ticket || args.connection.at.is_empty() && address.starts_with('/');
         let at = if is_unsure { &addresses } else { std::slice::from_ref(address) };
-        let node = oneshot::observer_with(&args.connection, secret.clone(), at).await?;
+        let node = observer::start(&args.connection, secret.clone(), at).await?;
         let connected = tokio::select! {
             status = node.cluster().status().timeout(limit) => status.map(drop).map_err(Failure::from),
             refused = node.cluster().refused() => Err(refused.into()),

@@ -14,7 +14,7 @@ use super::{Finding, limits, names, releases, stores};
 use crate::cli::args::ConnectionArgs;
 use crate::cli::client::deadline::{Deadline, TIMEOUT};
 use crate::cli::client::unreachable::is_from_node;
-use crate::cli::client::{addresses, oneshot};
+use crate::cli::client::{addresses, observer};
 use crate::cli::tools::ticket;
 
 /// How long a node may take to answer on a fast network.
@@ -104,7 +104,7 @@ async fn conflict(
     if alone.len() < 2 || alone.iter().all(|(_, found)| found.is_err()) {
         return None;
     }
-    let node = oneshot::observer_with(connection, secret.clone(), addresses).await.ok()?;
+    let node = observer::start(connection, secret.clone(), addresses).await.ok()?;
     let status = node.cluster().status().timeout(limit).await;
     timeout(PROBE_TIMEOUT, node.leave()).await.ok();
     if let Err(Error::Refused { why }) = status { Some(why) } else { None }
@@ -150,8 +150,7 @@ async fn check_node(
     address: &str,
 ) -> Finding {
     let one = [address.to_owned()];
-    let node =
-        oneshot::observer_with(connection, secret.clone(), &one).await.map_err(|failure| failure.message)?;
+    let node = observer::start(connection, secret.clone(), &one).await.map_err(|failure| failure.message)?;
     let status = tokio::select! {
         status = node.cluster().status().timeout(limit) => {
             status.map_err(|error| node.tls_failure().unwrap_or_else(|| error.to_string()))
@@ -197,7 +196,7 @@ async fn connect_to_seats(
     limit: Duration,
     addresses: &[String],
 ) -> Option<(Status, Vec<String>)> {
-    let node = oneshot::observer_with(connection, secret.clone(), addresses).await.ok()?;
+    let node = observer::start(connection, secret.clone(), addresses).await.ok()?;
     let (mut statuses, mut last) = (node.cluster().statuses(), None);
     let connecting = async {
         while let Some(status) = statuses.next().await {

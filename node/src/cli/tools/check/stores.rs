@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use super::Finding;
 use crate::cli::args::ConnectionArgs;
-use crate::cli::client::oneshot;
+use crate::cli::client::observer;
 use crate::cli::tools::ticket;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -65,7 +65,7 @@ impl Client<'_> {
     ) -> Option<T> {
         // An observer without addresses would try the default ones.
         addresses.first()?;
-        let node = oneshot::observer_with(self.connection, self.secret.clone(), addresses).await.ok()?;
+        let node = observer::start(self.connection, self.secret.clone(), addresses).await.ok()?;
         let answer = ask(node.cluster()).await;
         timeout(self.limit, node.leave()).await.ok();
         answer
