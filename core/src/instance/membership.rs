@@ -186,7 +186,10 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
                 .get_or_insert(Since { unix_ms: millis(self.io.timer.unix()), is_creation: false });
         }
         if id.is_some() {
-            self.change_survey(|survey| survey.set_announced(self.io.timer.now(), &view.addresses));
+            self.change_survey(|survey| {
+                survey.cluster = id;
+                survey.set_announced(self.io.timer.now(), &view.addresses);
+            });
         }
         if has_copy && id.is_some() && id == client.id() && self.details.kept.is_some() {
             self.drop_kept();

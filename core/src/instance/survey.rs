@@ -14,6 +14,8 @@ const MAX_ANNOUNCED: usize = 3;
 pub(super) struct Survey {
     /// The cluster's name. Reports with another count as failures.
     pub(super) name: String,
+    /// The cluster of the instance's store.
+    pub(super) cluster: Option<ClusterId>,
     /// The addresses to which the peers resolve.
     listed: Vec<String>,
     /// The stores in the latest status, and their addresses.
@@ -65,6 +67,8 @@ impl Survey {
     }
 
     /// The listed addresses, followed by those of the stores that are at none of them.
+    ///
+    /// An instance of the cluster remains for as long as it answers, because a status loses it while a store restarts.
     pub(super) fn targets(&self) -> Vec<String> {
         let mut targets = self.listed.clone();
         for (store, addresses) in &self.announced {
@@ -75,6 +79,11 @@ impl Survey {
             for address in found.unwrap_or(addresses).iter().take(MAX_ANNOUNCED) {
                 targets.extend((!targets.contains(address)).then(|| address.clone()));
             }
+        }
+        let is_member = |its: &Report| its.says(|its| its.cluster.is_some() && its.cluster == self.cluster);
+        for (address, seen) in &self.seen {
+            let remains = !seen.is_silent && seen.report.as_ref().is_some_and(is_member);
+            targets.extend((remains && !targets.contains(address)).then(|| address.clone()));
         }
         targets
     }

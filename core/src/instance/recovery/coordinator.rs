@@ -47,29 +47,20 @@ enum Setback {
 impl<N: Network, C: Timer> Io<N, C> {
     /// `grace` is how long the instances' own settings let a session last without a quorum.
     pub(in crate::instance) async fn coordinate(&self, mut random: Random, grace: Duration) -> Infallible {
-        let mut known = Vec::new();
         loop {
             let (call, reply) = self.responder.until(|shared| shared.calls.pop_front()).await;
             let result = match call {
                 _ if reply.is_canceled() => continue,
-                Call::Plan => {
-                    survivors::plan(&self.survivors(&mut known).await).map(|plan| Reply::Plan { plan })
-                }
-                Call::Recover(plan) => {
-                    self.recover(&plan, &mut known, &mut random, grace).await.map(|()| Reply::Done {})
-                }
+                Call::Plan => survivors::plan(&self.survivors().await).map(|plan| Reply::Plan { plan }),
+                Call::Recover(plan) => self.recover(&plan, &mut random, grace).await.map(|()| Reply::Done {}),
             };
             reply.send(result.unwrap_or_else(|why| Reply::Failed { why })).ok();
         }
     }
 
     /// The instances of this name that answer and stay, in the order of their directories.
-    ///
-    /// `known` has the addresses that answered last time. A status no longer announces those of a sealed spare.
-    async fn survivors(&self, known: &mut Vec<String>) -> Vec<Survivor> {
-        let mut addresses = self.responder.read(|shared| shared.survey.targets());
-        known.retain(|address| !addresses.contains(address));
-        addresses.append(known);
+    async fn survivors(&self) -> Vec<Survivor> {
+        let addresses = self.responder.read(|shared| shared.survey.targets());
         let mut asking = Vec::new();
         for address in &addresses {
             asking.push(self.report_of(address, REPORT_TIMEOUT));
@@ -80,27 +71,20 @@ impl<N: Network, C: Timer> Io<N, C> {
         let name = own.cluster.clone();
         let mut all = Vec::from_iter(has_directory.then_some(Survivor { address: None, report: own }));
         for (address, report) in addresses.into_iter().zip(answers) {
-            let is_new = |report: &Report| all.iter().all(|other| other.report.directory != report.directory);
+            let is_new = |report: &Report| all.iter().all(|known| known.report.directory != report.directory);
             let report = report.ok().filter(|report| report.cluster == name && is_new(report));
             all.extend(report.map(|report| Survivor { address: Some(address), report }));
         }
-        known.extend(all.iter().filter_map(|survivor| survivor.address.clone()));
         // One that leaves takes no orders, but still shows a quorum.
         all.retain(|survivor| !survivor.report.says(|its| its.is_leaving && !its.has_quorum));
         all.sort_by_key(|survivor| survivor.report.directory);
         all
     }
 
-    async fn recover(
-        &self,
-        plan: &RecoveryPlan,
-        known: &mut Vec<String>,
-        random: &mut Random,
-        grace: Duration,
-    ) -> Result<(), String> {
+    async fn recover(&self, plan: &RecoveryPlan, random: &mut Random, grace: Duration) -> Result<(), String> {
         let (recovery, mut failures) = (random.name(), 0);
         loop {
-            let survivors = self.survivors(known).await;
+            let survivors = self.survivors().await;
             let result =
                 match survivors.iter().find(|survivor| survivor.address.is_none()).or(survivors.first()) {
                     _ if survivors.iter().any(|survivor| survivor.has_moved_on(plan)) => Ok(()),
