@@ -28,6 +28,11 @@ const WITHDRAWAL_TIME: Duration = Duration::from_secs(2);
 /// How long a node that has restarted needs for its links.
 const LINK_TIME: Duration = Duration::from_secs(2);
 
+/// How long the only seat waits for its peers' reports, before it can start its store.
+const RETURN_TIME: Duration = Duration::from_secs(8);
+
+const TIMED_OUT: &str = "timed out handing this instance's seat over: keep its data directory";
+
 impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
     /// Gives this instance's seat to a spare, if one has caught up. Otherwise an elastic cluster shrinks, and in any
     /// other the store keeps the seat.
@@ -41,7 +46,7 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
             self.io.sleep(WITHDRAWAL_TIME).await;
         }
         let may_be_needed = self.record.as_ref().is_some_and(|record| record.is_seated) || self.is_reserved();
-        if self.node.is_none() && may_be_needed && self.may_start_store() {
+        if self.node.is_none() && may_be_needed && (self.may_start_store() || self.may_return().await?) {
             self.restart().await?;
         }
         let Some(store) = self.node.as_ref().and_then(|node| node.cluster().store()) else { return Ok(()) };
@@ -95,12 +100,10 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
             return Ok(false);
         };
         if now >= departure.started + HANDOVER_TIMEOUT {
-            let why = "timed out handing this instance's seat over: keep its data directory";
             if shrinks && role != Role::Spare {
-                let why = format!("{why}, or run `paxoskv recover` if the others have no quorum without it");
-                return Err(Error::Storage { why });
+                return Err(timed_out());
             }
-            self.host.warn(why);
+            self.host.warn(TIMED_OUT);
             return Ok(false);
         }
         if now >= departure.started + HANDOVER_DELAY || step == Step::Restart {
@@ -108,6 +111,22 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
             self.take_step(step, &view.status, &mut departure.seating).await?;
         }
         Ok(true)
+    }
+
+    /// Lets the only seat of an elastic cluster ask its peers, if it leaves before its store has started.
+    async fn may_return(&mut self) -> Result<bool, Error> {
+        let until = self.io.timer.now() + RETURN_TIME;
+        while self.plan.is_elastic && self.following.is_none() && self.is_returning() {
+            self.look_for_successors().await;
+            if self.check_peers(&self.survey()).await?.is_none() {
+                return Ok(self.is_returning());
+            }
+            if self.io.timer.now() >= until {
+                return Err(timed_out());
+            }
+            self.io.sleep(TICK).await;
+        }
+        Ok(false)
     }
 
     fn is_reserved(&self) -> bool {
@@ -130,6 +149,12 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
         self.record_lookup(found);
         self.change_survey(|survey| survey.set_interval(TICK));
         self.node.iter().for_each(|node| node.dial(&self.report.peers));
+    }
+}
+
+fn timed_out() -> Error {
+    Error::Storage {
+        why: format!("{TIMED_OUT}, or run `paxoskv recover` if the others have no quorum without it"),
     }
 }
 

@@ -147,7 +147,7 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
     }
 
     /// Whether the store is a quorum by itself, and has not run since the instance started.
-    fn is_returning(&self) -> bool {
+    pub(in crate::instance) fn is_returning(&self) -> bool {
         self.node.is_none() && self.details.store.is_none() && self.lineage().sole_seat_of.is_some()
     }
 

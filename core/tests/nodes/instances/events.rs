@@ -3,7 +3,6 @@
 //! [`oracle`](super::oracle) says what must hold. `PAXOSKV_TEST_SEEDS`, such as `0..10000`, chooses the long test's runs.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -283,7 +282,9 @@ impl<'a> Run<'a> {
                 let is_expected = self.leaving.contains(&machine) && (result.is_ok() || is_excused);
                 assert!(is_expected, "instance {machine} has failed: {}", self.deployment.describe());
                 self.tally.failed_handovers += u64::from(result.is_err());
-                let has_stayer = self.staying().iter().any(|other| self.established.contains(other));
+                let is_hidden = |other: u32| self.is_unlisted(other) && self.heals_at.is_some();
+                let has_stayer =
+                    self.staying().iter().any(|other| self.established.contains(other) && !is_hidden(*other));
                 self.remove(machine, result.is_err() || !has_stayer || !self.deployment.plan.is_elastic);
             }
         }
@@ -345,10 +346,11 @@ impl<'a> Run<'a> {
     fn recover(&mut self) {
         let disks = self.deployment.running.values().filter_map(|running| running.process.disk.as_ref());
         let stored: BTreeSet<u64> = disks.flat_map(|disk| disk.borrow().keys.clone()).collect();
-        let unlisted = Vec::from_iter(
-            self.deployment.informed().into_iter().filter(|machine| self.is_unlisted(*machine)),
-        );
-        let choices = if unlisted.is_empty() { self.staying() } else { unlisted };
+        let mut unlisted = self.deployment.informed();
+        unlisted.retain(|machine| self.is_unlisted(*machine));
+        let survivors =
+            Vec::from_iter(unlisted.iter().copied().filter(|machine| self.established.contains(machine)));
+        let choices = [survivors, unlisted, self.staying()].into_iter().find(|all| !all.is_empty()).unwrap();
         let callers = [(); 2].map(|()| self.dice.pick(&choices).unwrap());
         self.note(format!("{callers:?} recover"));
         let plan = match self.deployment.plan_recovery(callers[0]) {
@@ -390,7 +392,7 @@ impl<'a> Run<'a> {
     }
 }
 
-fn run(seeds: Range<u64>) {
+fn run(seeds: impl Iterator<Item = u64>) {
     let mut tally = Tally::default();
     let fails = |seed: &u64| {
         std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| Run::new(*seed, &mut tally).run())).is_err()
@@ -406,10 +408,16 @@ fn deployments_lose_nothing() {
     run(0..20);
 }
 
+/// In these runs the survivors are not listed, or the only seat leaves while it starts.
+#[test]
+fn rare_deployments_lose_nothing() {
+    run([451, 712, 876, 1669, 6554].into_iter());
+}
+
 #[test]
 #[ignore = "long"]
 fn more_deployments_lose_nothing() {
     let seeds = std::env::var("PAXOSKV_TEST_SEEDS").unwrap_or_else(|_| "20..500".into());
     let (from, to) = seeds.split_once("..").expect("PAXOSKV_TEST_SEEDS is FROM..TO");
-    run(from.parse().unwrap()..to.parse().unwrap());
+    run(from.parse::<u64>().unwrap()..to.parse().unwrap());
 }

@@ -10,11 +10,13 @@
 //! * a kill;
 //! * any departure of an instance that is not elastic;
 //! * a departure at whose end no instance stays that has been ready, or that the leaver has reported as failed. Only a
-//!   recent kill or partition excuses such a failure.
+//!   recent kill or partition excuses such a failure. During a partition an unlisted instance does not count as
+//!   staying, because the leaver may have no way to know of it.
 //!
 //! After a lost quorum, a recovery must succeed, and keep every acknowledged key that a running instance had stored. If
 //! no directory of the cluster is left at all, the new instances may create an empty one instead. As the manual says,
 //! the recovery is run at an unlisted instance if one survives, because new instances do not know its address.
+//! With a fixed list, a listed instance is started before the check if there are several others, which need it to meet.
 //!
 //! Two things are never generated, because they are documented to give a second cluster: a name or a list that leads
 //! only to new instances while an old one runs, and a recovery during a partition.
