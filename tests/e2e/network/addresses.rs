@@ -2,6 +2,7 @@
 
 use paxoskv_harness::network::Network;
 use paxoskv_harness::processes::{Printed, Process};
+use paxoskv_harness::tls::Authority;
 use tempfile::TempDir;
 
 /// A machine on which `app.test` resolves to 127.0.0.1 and 127.0.0.2.
@@ -84,4 +85,17 @@ fn check_fails_if_a_name_leads_to_two_clusters() {
     let finding = split.out.iter().find(|line| line.starts_with("wrong  cluster: ")).expect("a finding");
     assert_eq!(finding.matches("\"default\" with ID").count(), 2, "{finding}");
     assert!(finding.contains("127.0.0.1:9001") && finding.contains("127.0.0.2:9001"), "{finding}");
+}
+
+#[test]
+fn a_certificate_for_the_one_name_is_enough() {
+    let (machine, authority) = (Machine::new(), Authority::new());
+    let (ca, issued) = (authority.ca_file(), authority.issue("node", "DNS:app.test"));
+    let tls = format!("--tls-cert {} --tls-key {} --ca-file {ca}", issued.cert, issued.key);
+    let node = format!("node --memory --cluster-size 2 --peers app.test:9001 {tls}");
+    let instances = ["127.0.0.1", "127.0.0.2"].map(|ip| machine.start(&format!("{node} --listen {ip}:9001")));
+    instances.iter().for_each(|instance| instance.seats(true, 2));
+    machine.run(&format!("put key 1 --at app.test:9001 --ca-file {ca}")).done();
+    let checked = machine.run(&format!("check --peers app.test:9001 --ca-file {ca}")).text();
+    assert!(checked.contains("[quorum:yes]") && !checked.contains("not valid"), "{checked}");
 }

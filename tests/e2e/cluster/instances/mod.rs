@@ -1,8 +1,8 @@
 //! Instances that were started with `--peers`.
 
+mod libp2p;
 mod recovery;
 mod starting;
-mod transports;
 
 use paxoskv_harness::processes::{Cluster, Process};
 
