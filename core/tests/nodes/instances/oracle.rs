@@ -4,7 +4,7 @@
 //! lost every directory.
 //!
 //! Whenever the faults have ended, every instance becomes ready and reads every acknowledged key. The only excuse is a
-//! *lost quorum*: so many stores of one roster are lost that the rest are no quorum. That roster is one of the last two
+//! *lost quorum*: the stores that remain of one roster are too few for a quorum. That roster is one of the last two
 //! epochs, or one that a store has accepted. A store is lost if its directory has gone after:
 //!
 //! * a kill;
