@@ -28,6 +28,8 @@ export interface InstanceOptions extends CallOptions {
   elastic?: boolean | undefined;
   /** Never creates a cluster. If the data is missing, as when a volume is not mounted, the instance waits. */
   noBootstrap?: boolean | undefined;
+  /** A backup file from which a new cluster is created. It is ignored once this instance has a cluster. */
+  restoreFrom?: string | undefined;
   /** A seat that is absent this long goes to a spare. Default: 10 s. */
   autoReplace?: Milliseconds | undefined;
   /** An instance's locks pass on once a quorum has had no contact with it for this long. Default: 8 s. */
@@ -90,6 +92,8 @@ export interface Instance extends Cluster {
    * before the next instance stops. Other calls need no such wait: they block until there is a quorum.
    */
   ready(options?: TimedOptions): Promise<void>;
+  /** Writes a snapshot of the cluster's keys to a file, for `restoreFrom` or `paxoskv restore`. */
+  backup(path: string, options?: TimedOptions): Promise<void>;
   /**
    * Makes a new cluster from the running instances, after the stores of a quorum were lost. Recent writes may be lost,
    * and an old quorum that is only unreachable keeps running. Resolves once the new cluster has a quorum. Every

@@ -100,6 +100,11 @@ export class Directory {
     return join(this.#path, STORE);
   }
 
+  /** What the plan of its node needs. */
+  get plan() {
+    return { data: this.store, ownsData: this.isExclusive };
+  }
+
   /** @param {boolean} hasRecord */
   #check(hasRecord) {
     if (!hasRecord && existsSync(this.store)) {

@@ -3,15 +3,13 @@
 
 import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
-import { PaxosError, ignore, messageOf } from "../common/errors.js";
+import { ignore, messageOf } from "../common/errors.js";
 import { settle, toError } from "../member/calls.js";
 import { Node } from "../member/node.js";
 import { bindGiven, bindListed } from "./binding.js";
-import { checksum } from "./checksum.js";
-import { Directory, defaultParent, firstRecord } from "./directory.js";
+import { openData } from "./data.js";
 import { Instance } from "./glue.js";
 import { lookup } from "./lookup.js";
-import { Memory } from "./memory.js";
 import { Server } from "./server.js";
 
 /** @import { Tab } from "../member/tab.js" */
@@ -44,11 +42,10 @@ export class Host {
   #server;
   /** @type {Tab | undefined} */
   #tab;
-  /** @type {Directory | undefined} */
-  #directory;
+  /** @type {import("./data.js").Data | undefined} Its directory, or the memory that stands for one. */
+  #data;
   /** @type {Uint8Array | undefined} The record that `prepare` has found, until the core takes it. */
   #record;
-  #memory = new Memory();
   /** Whether `/readyz` needs only a quorum. */
   #hasJoined = false;
   /** @type {unknown} Why the node with the store has ended last, or could not start. */
@@ -87,16 +84,11 @@ export class Host {
 
   /** Gets an address and a directory if it can, so that `join` reports their errors. */
   async prepare() {
-    const { listen, data, memory } = this.#options;
+    const { listen } = this.#options;
     const { name, setup } = this.#plan;
     if (listen !== undefined) await bindGiven(this.#server, listen, Boolean(setup.secret));
     else if (!(await bindListed(this.#server, decode(this.#instance.peers()), Boolean(setup.secret)))) return;
-    const parent = data ?? defaultParent(name);
-    const failed = (/** @type {unknown} */ cause) =>
-      Promise.reject(new PaxosError("Storage", `cannot use ${parent}: ${messageOf(cause)}`, cause));
-    const found = memory ? { record: firstRecord(name, false) } : await Directory.choose(parent, name).catch(failed);
-    if ("directory" in found) this.#directory = found.directory;
-    this.#record = found.record;
+    ({ data: this.#data, record: this.#record } = await openData(name, this.#options));
   }
 
   /** @param {Tab} tab */
@@ -130,10 +122,10 @@ export class Host {
 
   /** Frees the directory before the port, or the instance that takes the port would make a new directory. */
   async close() {
-    await this.#directory?.close();
+    await this.#data?.close();
     if (this.address) await this.#server.close();
     this.#server.address = "";
-    this.#directory = undefined;
+    this.#data = undefined;
   }
 
   /** @param {string} path */
@@ -157,7 +149,7 @@ export class Host {
 
   async #markIfCopied() {
     if (!this.nodes.some((node) => coreOf(node).isCopied())) return;
-    await this.#directory?.markCopied().catch((error) => this.warn(`do not restart this copy: ${messageOf(error)}`));
+    await this.#data?.markCopied().catch((error) => this.warn(`do not restart this copy: ${messageOf(error)}`));
   }
 
   // The core calls the following methods.
@@ -169,29 +161,26 @@ export class Host {
 
   /** @param {Uint8Array} record */
   async save(record) {
-    await this.#directory?.save(record);
+    await this.#data?.save(record);
   }
 
   async discardStore() {
-    await (this.#directory ?? this.#memory).discardStore();
+    await this.#data?.discardStore();
   }
 
   async readStore() {
-    return (this.#directory ?? this.#memory).readStore();
+    return this.#data?.readStore();
   }
 
   /** @param {Uint8Array[]} entries */
   async replaceStore(entries) {
-    await (this.#directory ?? this.#memory).replaceStore(entries);
+    await this.#data?.replaceStore(entries);
   }
 
   /** @type {(seat: number, size: number | undefined) => Promise<void>} */
   async start(seat, size) {
     const tab = /** @type {Tab} */ (this.#tab);
-    const store = this.#directory ? undefined : this.#memory.hook;
-    const wasm = { ...this.#plan.wasm, checksum };
-    const [data, ownsData] = [this.#directory?.store, this.#directory?.isExclusive];
-    const plan = { ...this.#plan, wasm, size, isSpare: size === undefined, data, ownsData, store };
+    const plan = { ...this.#plan, ...this.#data?.plan, size, isSpare: size === undefined };
     this.#failure = undefined;
     try {
       const node = await Node.start({ plan, changed: () => tab.changed() }, seat, []);

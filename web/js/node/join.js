@@ -8,17 +8,18 @@ import { PaxosError, invalid } from "../common/errors.js";
 import { read, text } from "../common/options.js";
 import { unlessAborted } from "../common/waiting.js";
 import { Cluster, tabOf } from "../member/cluster.js";
-import { load, loadOnce } from "../member/load.js";
 import { SIZE, makePlan } from "../member/plan.js";
 import { start } from "../member/start.js";
+import { backup } from "./backup/write.js";
 import * as wasm from "./glue.js";
 import { Host } from "./host.js";
+import { loadWasm } from "./load.js";
 import { recover } from "./recovery.js";
 import { leaveOnSignal } from "./signals.js";
 
 const OPTIONS =
   "peers secret data memory listen clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
-  "maxValue quota elastic noBootstrap throwOnLeave leaveOnSignal defaultTimeout timeout signal";
+  "maxValue quota elastic noBootstrap restoreFrom throwOnLeave leaveOnSignal defaultTimeout timeout signal";
 
 /** In bytes. Rewriting a larger store could block the event loop for longer than its locks survive. */
 const MAX_DEFAULT_QUOTA = 64 << 20;
@@ -46,6 +47,10 @@ const KINDS = {
     expected: "host:port, such as 0.0.0.0:7401",
     read: (/** @type {unknown} */ address) => (isText(address) ? address : undefined),
   },
+  restoreFrom: {
+    expected: "the path of a backup file",
+    read: (/** @type {unknown} */ path) => (isText(path) && path ? path : undefined),
+  },
   leaveOnSignal: {
     expected: "true, false, or the time for the drain in milliseconds",
     read(/** @type {unknown} */ given) {
@@ -54,8 +59,6 @@ const KINDS = {
     },
   },
 };
-
-const loadWasm = loadOnce(() => load(wasm, () => new URL("paxoskv_bg.wasm", import.meta.url), "node"));
 
 class Instance extends Cluster {
   get #host() {
@@ -76,6 +79,12 @@ class Instance extends Cluster {
     tab.leaving.throwIfAborted();
     await clock.within(timeout, late, (/** @type {AbortSignal} */ over) => tab.changes.until(isOver, signal, over));
     tab.leaving.throwIfAborted();
+  }
+
+  /** @type {import("../node.js").Instance["backup"]} */
+  async backup(path, options) {
+    const tab = tabOf(this);
+    return backup(tab, path, options).catch(tab.fail);
   }
 
   /** @param {import("../node.js").RecoverOptions} [options] */

@@ -18,6 +18,16 @@ export class Memory {
     },
   });
 
+  get plan() {
+    return { store: this.hook };
+  }
+
+  async save() {}
+
+  async markCopied() {}
+
+  async close() {}
+
   readStore() {
     return this.#log;
   }

@@ -1,0 +1,17 @@
+// Chooses where an instance keeps its data.
+
+import { PaxosError, messageOf } from "../common/errors.js";
+import { Directory, defaultParent, firstRecord } from "./directory.js";
+import { Memory } from "./memory.js";
+
+/** @typedef {Directory | Memory} Data */
+
+/** @type {(cluster: string, options: import("../node.js").InstanceOptions) => Promise<{ data: Data, record: Uint8Array }>} */
+export async function openData(cluster, { data, memory }) {
+  if (memory) return { data: new Memory(), record: firstRecord(cluster, false) };
+  const parent = data ?? defaultParent(cluster);
+  const { directory, record } = await Directory.choose(parent, cluster).catch((cause) => {
+    throw new PaxosError("Storage", `cannot use ${parent}: ${messageOf(cause)}`, cause);
+  });
+  return { data: directory, record };
+}
