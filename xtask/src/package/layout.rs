@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use super::{BUILDS, Build, FOR_NODE, WEBRTC, compile, wasm_opt, workerd};
+use super::{BUILDS, Build, FOR_NODE, WEBRTC, compile, node, wasm_opt, workerd};
 use crate::files::{copy, empty_directory, failed, read, write};
 use crate::run::{root, target};
 
@@ -58,6 +58,7 @@ fn replace(package: &Path, add: impl FnOnce(&Path) -> Result<(), String>) -> Res
     copy_all(&root().join("web/js"), &fresh)?;
     publish_common_as_lib(&fresh)?;
     add(&fresh)?;
+    node::complete(&fresh)?;
     for name in LICENCES {
         copy(&root().join(name), &fresh.join(name))?;
     }

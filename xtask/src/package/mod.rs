@@ -2,6 +2,7 @@
 
 mod compile;
 mod layout;
+mod node;
 pub(crate) mod sizes;
 pub(crate) mod tarball;
 mod wasm_opt;
@@ -13,7 +14,7 @@ pub(crate) use compile::{bind, compile_in};
 pub(crate) use layout::{copy_all, lay_out_glue};
 
 use crate::run::{both, command, root, run, target};
-use crate::tools::{NPM, npm, setup};
+use crate::tools::{NODE, NPM, npm, setup};
 
 /// A build of the crate: an entry of the package, with a directory of its own.
 struct Build {
@@ -77,7 +78,8 @@ pub fn build() -> Result<(), String> {
     assemble()?;
     if !wasm_opt::is_available() {
         println!(
-            "Install Node.js and npm to shrink the WebAssembly, check its size, and use workerd without wrangler."
+            "Install Node.js and npm to shrink the WebAssembly, check its size, use paxoskv/node, and use workerd \
+             without wrangler."
         );
         return Ok(());
     }
@@ -87,7 +89,9 @@ pub fn build() -> Result<(), String> {
 /// Builds a package for servers: `paxoskv/node`, and the entries without WebAssembly.
 pub(crate) fn build_for_node() -> Result<(), String> {
     setup::target()?;
-    NODE_BUILD.compile()?;
+    NODE.need().and(NPM.need())?;
+    let (compiled, installed) = both(|| NODE_BUILD.compile(), npm::install_tools);
+    compiled.and(installed)?;
     layout::node_only(&folder().join("pkg"))?;
     println!("web/pkg has paxoskv/node. For browsers and Workers, run `cargo xtask web`.");
     Ok(())
