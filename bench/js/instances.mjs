@@ -1,24 +1,35 @@
 // `cargo xtask bench instances`: three processes with "paxoskv/node", beside three with redlock and one Redis.
+// `--short` runs one small round, to check the benchmark or a change. Its figures are rough.
 
-import { fork, spawn } from "node:child_process";
+import { execFileSync, fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { cpus, tmpdir } from "node:os";
 import { fileURLToPath } from "node:url";
 import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
 
 /** @import { ChildProcess } from "node:child_process" */
 /** @typedef {Record<string, number>} Figures */
 
-const ROUNDS = 3;
-const IDLE_SECONDS = 15;
+/** `warmUp` and `calls` are locks per process. The times are in seconds. */
+const FULL = { rounds: 3, warmUp: 200, calls: 1000, settle: 10, idle: 15 };
+const SHORT = { rounds: 1, warmUp: 50, calls: 200, settle: 1, idle: 2 };
+const SIZE = parseArgs({ options: { short: { type: "boolean" } } }).values.short ? SHORT : FULL;
+
 const PEERS = ["127.0.0.1:7481", "127.0.0.1:7482", "127.0.0.1:7483"];
 const REDIS_PORT = "7489";
 
-/** @type {(child: ChildProcess, command: string) => Promise<number>} */
-async function ask(child, command) {
-  child.send(command);
-  return (await once(child, "message"))[0];
+/** @type {(child: ChildProcess, command: string, count?: number) => Promise<number>} */
+function ask(child, command, count) {
+  return new Promise((answer, fail) => {
+    const exited = () => fail(new Error(`a process has exited during "${command}"`));
+    child.once("exit", exited).once("message", (number) => {
+      child.off("exit", exited);
+      answer(Number(number));
+    });
+    child.send({ command, count });
+  });
 }
 
 /** The CPU time of all threads, in seconds. Linux counts it in hundredths. */
@@ -53,18 +64,22 @@ async function round(system) {
   await sleep(3000);
   const [started, last] = [performance.now(), start()];
   const all = [holder, waiter, last];
+  const total = (/** @type {typeof cpuOf} */ of) => [...all, ...servers].reduce((sum, child) => sum + of(child), 0);
   try {
     await Promise.all(all.map((child) => ask(child, "ready")));
     const startMs = performance.now() - started;
+
+    for (const child of all) await ask(child, "lock and unlock", SIZE.warmUp);
+    const beforeLocks = total(cpuOf);
     let lockMs = 0;
-    for (const child of all) lockMs += (await ask(child, "lock and unlock")) / all.length;
+    for (const child of all) lockMs += (await ask(child, "lock and unlock", SIZE.calls)) / all.length;
+    const lockCpuMs = ((total(cpuOf) - beforeLocks) * 1000) / (SIZE.calls * all.length);
 
     // The compiler and the garbage collector finish first.
-    await sleep(10_000);
-    const total = (/** @type {typeof cpuOf} */ of) => [...all, ...servers].reduce((sum, child) => sum + of(child), 0);
+    await sleep(SIZE.settle * 1000);
     const before = total(cpuOf);
-    await sleep(IDLE_SECONDS * 1000);
-    const [idle, memory] = [((total(cpuOf) - before) / IDLE_SECONDS) * 100, total(mebibytesOf)];
+    await sleep(SIZE.idle * 1000);
+    const [idle, memory] = [((total(cpuOf) - before) / SIZE.idle) * 100, total(mebibytesOf)];
 
     await ask(holder, "hold");
     const taken = ask(waiter, "hold");
@@ -73,11 +88,12 @@ async function round(system) {
     holder.kill("SIGKILL");
     await taken;
     return {
+      "Lock and unlock, median time, ms": lockMs,
+      "Lock and unlock, CPU of all processes, ms": lockCpuMs,
       "Start of the last process until all are ready, ms": startMs,
-      "Lock and unlock, median, ms": lockMs,
+      "Memory per instance, MiB": memory / all.length,
       "Failover after `kill -9`, ms": performance.now() - killed,
       "Idle CPU per instance, % of a core": idle / all.length,
-      "Memory per instance, MiB": memory / all.length,
     };
   } finally {
     const running = [...all, ...servers].filter((child) => child.kill("SIGKILL"));
@@ -95,9 +111,11 @@ function spread(/** @type {number[]} */ values) {
 
 /** @type {[Figures, Figures][]} */
 const rounds = [];
-while (rounds.length < ROUNDS) rounds.push([await round("paxoskv"), await round("redlock")]);
+while (rounds.length < SIZE.rounds) rounds.push([await round("paxoskv"), await round("redlock")]);
 
-console.log(`${cpus().length} cores of ${cpus()[0]?.model}, Node.js ${process.versions.node}, ${ROUNDS} rounds\n`);
+const redis = /v=(\S+)/.exec(execFileSync("redis-server", ["--version"], { encoding: "utf8" }))?.[1];
+const versions = `Node.js ${process.versions.node}, Redis ${redis}`;
+console.log(`${cpus().length} cores of ${cpus()[0]?.model}, ${versions}, rounds: ${SIZE.rounds}\n`);
 console.log("| | `paxoskv/node` | redlock and Redis | Ratio |\n|---|--:|--:|--:|");
 for (const title of Object.keys(rounds[0]?.[0] ?? {})) {
   const pairs = rounds.map(([ours, theirs]) => ({ ours: ours[title] ?? NaN, theirs: theirs[title] ?? NaN }));

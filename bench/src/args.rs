@@ -24,7 +24,7 @@ Without a command, this measures all --parts, saves their results in bench/resul
 docs/benchmarks.md. That takes about two hours. The other benchmarks only print their results; `soak`, \
 `names` and `revisions` check for leaks. Missing systems are installed with apt-get.\n\n\
 `cargo xtask bench browser` measures tabs of real headless browsers, and `cargo xtask bench instances` \
-compares `paxoskv/node` with redlock."
+compares `paxoskv/node` with redlock (in one small round with `--short`)."
 )]
 pub(crate) struct Cli {
     #[command(subcommand)]

@@ -14,7 +14,7 @@ pub fn bench(args: &[String]) -> Result<(), String> {
         return browser(&args[1..]);
     }
     if args.first().is_some_and(|what| what == "instances") {
-        return instances();
+        return instances(&args[1..]);
     }
     let mut build = vec!["run", "--locked", "--quiet", "--profile", "measure", "-p", "paxoskv-bench"];
     if args.first().is_some_and(|what| what == "page") {
@@ -28,10 +28,10 @@ pub fn bench(args: &[String]) -> Result<(), String> {
 }
 
 /// `paxoskv/node` beside redlock.
-fn instances() -> Result<(), String> {
+fn instances(args: &[String]) -> Result<(), String> {
     setup::tools(&[NODE, NPM, REDIS])?;
     package::build()?;
-    run(command(NODE.need()?).arg("bench/js/instances.mjs"))
+    run(command(NODE.need()?).arg("bench/js/instances.mjs").args(args))
 }
 
 /// What tabs of real browsers do in a second.

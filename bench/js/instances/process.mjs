@@ -6,7 +6,6 @@ import { createRequire } from "node:module";
 
 /** A dead holder's lock in Redis expires after this many milliseconds, which is the default of `sessionGrace`. */
 const TTL = 8000;
-const [WARM_UP, SAMPLES] = [200, 500];
 
 const [system, data, addresses = ""] = process.argv.slice(2);
 
@@ -34,19 +33,21 @@ function withRedlock() {
 
 const started = system === "redlock" ? withRedlock() : withPaxosKv();
 
-/** @type {Record<string, (locks: Locks) => Promise<number>>} */
+/** @type {Record<string, (locks: Locks, count: number) => Promise<number>>} */
 const COMMANDS = {
   ready: (locks) => locks.ready().then(() => 0),
-  async "lock and unlock"(locks) {
+  async "lock and unlock"(locks, count) {
     const times = [];
-    while (times.length < WARM_UP + SAMPLES) {
+    while (times.length < count) {
       const before = performance.now();
       await locks.withLock(async () => {});
       times.push(performance.now() - before);
     }
-    return times.slice(WARM_UP).sort((one, other) => one - other)[SAMPLES / 2] ?? NaN;
+    return times.sort((one, other) => one - other)[count >> 1] ?? NaN;
   },
   hold: (locks) => new Promise((taken) => locks.withLock(() => new Promise(() => taken(0)))),
 };
 
-process.on("message", async (command) => process.send?.((await COMMANDS[String(command)]?.(await started)) ?? NaN));
+process.on("message", async (/** @type {{ command: string, count: number }} */ { command, count }) => {
+  process.send?.((await COMMANDS[command]?.(await started, count)) ?? NaN);
+});
