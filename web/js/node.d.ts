@@ -8,6 +8,8 @@ export interface InstanceOptions extends CallOptions {
    * The instances' addresses, as `host:port`, or one DNS name that resolves to all of them. A single IP address or
    * `localhost` gives a cluster of one. The instance listens on the first that it can bind, or else is an observer.
    * A string may have several, separated by commas or white space.
+   *
+   * With `memory`, `"localhost:0"` gives a private instance on a free port, for tests.
    */
   peers: string | readonly string[];
   /** Authenticates and encrypts the links. Required for any address but loopback; use at least 16 random bytes. */
@@ -83,6 +85,14 @@ export interface Recovery {
   summary: string;
 }
 
+/** The answer to a readiness probe. */
+export interface Readiness {
+  /** Whether the instance has joined its cluster, sees a quorum, and is not leaving. */
+  ready: boolean;
+  /** The state of the seats and what the instance waits for, for people to read. */
+  message: string;
+}
+
 /** A member of the cluster. Its calls are the same whether it holds a seat, is a spare or only observes. */
 export interface Instance extends Cluster {
   /** The address that it listens on, or `undefined` while it is an observer. */
@@ -92,6 +102,13 @@ export interface Instance extends Cluster {
    * before the next instance stops. Other calls need no such wait: they block until there is a quorum.
    */
   ready(options?: TimedOptions): Promise<void>;
+  /**
+   * Returns at once what this instance's `/readyz` answers, for a probe on the application's own server. Unlike
+   * `ready()`, it stays positive while another instance is down.
+   */
+  readiness(): Readiness;
+  /** Returns the metrics in the Prometheus text format, under the names of a native node. It needs no quorum. */
+  metrics(): string;
   /** Writes a snapshot of the cluster's keys to a file, for `restoreFrom` or `paxoskv restore`. */
   backup(path: string, options?: TimedOptions): Promise<void>;
   /**

@@ -41,6 +41,12 @@ export async function bindGiven(server, address, hasSecret) {
   if (result === "elsewhere") throw invalid(`options.listen: ${address} is not an address of this machine`);
 }
 
+/** @type {(server: Server, host: string) => Promise<void>} Binds any free port of a loopback address. */
+export async function bindPrivate(server, host) {
+  const result = await bindFirst(server, host === "localhost" ? ["127.0.0.1", "::1"] : [host], 0);
+  if (result !== "bound") throw invalid(`options.peers: cannot listen on any port of ${host}`);
+}
+
 /** @type {(server: Server, peers: Peers, hasSecret: boolean) => Promise<boolean>} Returns whether one was free. */
 export async function bindListed(server, { isName, listed }, hasSecret) {
   const found = await Promise.all(listed.map(async (peer) => ({ ...peer, ips: await lookupOrNone(peer.host) })));

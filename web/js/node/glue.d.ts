@@ -14,6 +14,7 @@ export interface Node {
   accept(socket: object): void;
   advertise(addresses: string[]): void;
   isCopied(): boolean;
+  metrics(memory: number, expiry: number | undefined, isValid: boolean): string;
 }
 
 export interface Recovery {

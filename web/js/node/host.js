@@ -6,10 +6,11 @@ import { decode } from "../common/decode.js";
 import { ignore, messageOf } from "../common/errors.js";
 import { settle, toError } from "../member/calls.js";
 import { Node } from "../member/node.js";
-import { bindGiven, bindListed } from "./binding.js";
+import { bindGiven, bindListed, bindPrivate } from "./binding.js";
 import { openData } from "./data.js";
 import { Instance } from "./glue.js";
 import { lookup } from "./lookup.js";
+import { privateHost } from "./private.js";
 import { Server } from "./server.js";
 
 /** @import { Tab } from "../member/tab.js" */
@@ -27,6 +28,15 @@ const QUORUM = "a quorum: start the missing instances";
 /** @param {Node} node */
 const coreOf = (node) => /** @type {import("./glue.js").Node} */ (/** @type {unknown} */ (node.core));
 
+/** In bytes. Reading it takes a file descriptor, and there may be none. */
+function residentMemory() {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return 0;
+  }
+}
+
 export class Host {
   /** @type {Node[]} The node with the store, while it runs. */
   nodes = [];
@@ -38,7 +48,12 @@ export class Host {
 
   #plan;
   #options;
-  #instance;
+  /** @type {string[]} */
+  #peers;
+  /** The host of a private instance, whose only peer is its own address. */
+  #privateHost;
+  /** @type {Instance | undefined} */
+  #made;
   #server;
   /** @type {Tab | undefined} */
   #tab;
@@ -58,12 +73,8 @@ export class Host {
   constructor(plan, options) {
     this.#plan = plan;
     this.#options = options;
-    const { peers, clusterSize, elastic, noBootstrap } = options;
-    try {
-      this.#instance = new Instance(peers, clusterSize, { ...plan.setup, elastic, noBootstrap }, clock);
-    } catch (thrown) {
-      throw toError(thrown);
-    }
+    this.#peers = options.peers.flatMap((text) => text.split(/[\s,]/)).filter(Boolean);
+    this.#privateHost = privateHost(this.#peers, options);
     const routes = {
       upgrade: (/** @type {string} */ path) => this.#upgrade(path),
       get: (/** @type {string} */ path) => this.#probe(path),
@@ -71,6 +82,17 @@ export class Host {
     };
     const { maxKey = 0, maxValue = 0 } = plan.setup;
     this.#server = new Server(routes, Math.max(FRAME, maxKey + maxValue) + OVERHEAD);
+  }
+
+  /** It is made on first use, because a private instance has to listen before it knows its peer. */
+  get #instance() {
+    const { clusterSize, elastic, noBootstrap } = this.#options;
+    try {
+      const setup = { ...this.#plan.setup, elastic, noBootstrap };
+      return (this.#made ??= new Instance(this.#peers, clusterSize, setup, clock));
+    } catch (thrown) {
+      throw toError(thrown);
+    }
   }
 
   get address() {
@@ -84,11 +106,21 @@ export class Host {
 
   /** Gets an address and a directory if it can, so that `join` reports their errors. */
   async prepare() {
-    const { listen } = this.#options;
-    const { name, setup } = this.#plan;
-    if (listen !== undefined) await bindGiven(this.#server, listen, Boolean(setup.secret));
-    else if (!(await bindListed(this.#server, decode(this.#instance.peers()), Boolean(setup.secret)))) return;
+    const { name } = this.#plan;
+    if (!(await this.#listen())) return;
     ({ data: this.#data, record: this.#record } = await openData(name, this.#options));
+  }
+
+  /** Returns whether it has found an address. */
+  async #listen() {
+    const [{ listen }, hasSecret] = [this.#options, Boolean(this.#plan.setup.secret)];
+    if (this.#privateHost) {
+      await bindPrivate(this.#server, this.#privateHost);
+      this.#peers = this.#server.announced;
+    }
+    const peers = decode(this.#instance.peers());
+    if (listen !== undefined) await bindGiven(this.#server, listen, hasSecret);
+    return Boolean(this.address) || bindListed(this.#server, peers, hasSecret);
   }
 
   /** @param {Tab} tab */
@@ -139,12 +171,25 @@ export class Host {
   #probe(path) {
     if (path === "/healthz") return [200, "ok"];
     if (path !== "/readyz") return undefined;
+    const { ready, message } = this.readiness();
+    return [ready ? 200 : 503, message];
+  }
+
+  /** @returns {import("../node.js").Readiness} */
+  readiness() {
     const { quorum = false, seats = [], clusterSize = 0 } = this.#tab?.status ?? {};
     const isUp = (/** @type {{ state: string }} */ { state }) => ["self", "connected"].includes(state);
     const status = `[quorum:${quorum ? "yes" : "no"}] ${seats.filter(isUp).length} of ${clusterSize} seats`;
-    if (this.#tab?.leaving.aborted) return [503, `${status}: this instance is leaving`];
-    if (this.#hasJoined && quorum) return [200, status];
-    return [503, `${status}: waiting for ${this.waitsFor ?? (quorum ? "this instance to start" : QUORUM)}`];
+    if (this.#tab?.leaving.aborted) return { ready: false, message: `${status}: this instance is leaving` };
+    if (this.#hasJoined && quorum) return { ready: true, message: status };
+    const missing = this.waitsFor ?? (quorum ? "this instance to start" : QUORUM);
+    return { ready: false, message: `${status}: waiting for ${missing}` };
+  }
+
+  /** As in a native instance, they are those of the node with the store, or else of the node for calls. */
+  metrics() {
+    const node = this.nodes.find(({ hasEnded }) => !hasEnded) ?? /** @type {Tab} */ (this.#tab).node;
+    return coreOf(node).metrics(residentMemory(), undefined, true);
   }
 
   async #markIfCopied() {

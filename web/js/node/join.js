@@ -21,7 +21,7 @@ const OPTIONS =
   "peers secret data memory listen clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
   "maxValue quota elastic noBootstrap restoreFrom throwOnLeave leaveOnSignal defaultTimeout timeout signal";
 
-/** In bytes. Rewriting a larger store could block the event loop for longer than its locks survive. */
+/** In bytes. The store is held in memory, and is read whole at each start. */
 const MAX_DEFAULT_QUOTA = 64 << 20;
 
 /** The drain of `leaveOnSignal: true`, in milliseconds. */
@@ -74,11 +74,18 @@ class Instance extends Cluster {
     const { timeout, signal } = read("ready", options, "timeout signal");
     const [tab, host] = [tabOf(this), this.#host];
     const late = () => new PaxosError("Timeout", `timed out waiting for ${host.waitsFor ?? "the cluster"}`);
-    // Node warns of a leak if more than ten calls listen to `tab.leaving`.
     const isOver = () => host.isReady || tab.leaving.aborted;
     tab.leaving.throwIfAborted();
     await clock.within(timeout, late, (/** @type {AbortSignal} */ over) => tab.changes.until(isOver, signal, over));
     tab.leaving.throwIfAborted();
+  }
+
+  readiness() {
+    return this.#host.readiness();
+  }
+
+  metrics() {
+    return this.#host.metrics();
   }
 
   /** @type {import("../node.js").Instance["backup"]} */
