@@ -48,7 +48,7 @@ export class Node {
     if (plan.isJoiner && seat === 1) setup.spare = true;
     try {
       if (seat && !setup.quota) node.#disk.quota = await unlessAborted(defaultQuota(plan), ...unwanted);
-      if (seat && plan.data) Object.assign(node.#disk, await diskCapacity(plan.data));
+      if (seat && plan.data) Object.assign(node.#disk, await diskCapacity(plan.data, plan.spaceIn));
       if (plan.ownsData) node.#disk.isExclusive = true;
       if (tabs || plan.links) await node.#startLinks(plan, unwanted);
       node.core = await settle(() => wasm.start(name, setup, entropy, node.#links, node.#disk, clock));

@@ -34,6 +34,11 @@ export class StorePort {
     this.#create = () => hook(context);
   }
 
+  /** Whether the store drops outdated records from its log without being asked. */
+  get rewritesItself() {
+    return Boolean(this.store && "rewritesItself" in this.store);
+  }
+
   async open() {
     await this.#call(async () => {
       this.store = await this.#create();

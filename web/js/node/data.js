@@ -1,17 +1,22 @@
 // Chooses where an instance keeps its data.
 
-import { PaxosError, messageOf } from "../common/errors.js";
+import { PaxosError } from "../common/errors.js";
 import { Directory, defaultParent, firstRecord } from "./directory.js";
+import { explain } from "./disk/errors.js";
 import { Memory } from "./memory.js";
 
 /** @typedef {Directory | Memory} Data */
 
-/** @type {(cluster: string, options: import("../node.js").InstanceOptions) => Promise<{ data: Data, record: Uint8Array }>} */
+/**
+ * @param {string} cluster
+ * @param {import("../node.js").InstanceOptions} options
+ * @returns {Promise<{ data: Data, record: Uint8Array }>}
+ */
 export async function openData(cluster, { data, memory }) {
   if (memory) return { data: new Memory(), record: firstRecord(cluster, false) };
   const parent = data ?? defaultParent(cluster);
   const { directory, record } = await Directory.choose(parent, cluster).catch((cause) => {
-    throw new PaxosError("Storage", `cannot use ${parent}: ${messageOf(cause)}`, cause);
+    throw new PaxosError("Storage", `cannot use ${parent}: ${explain(cause)}`, cause);
   });
   return { data: directory, record };
 }

@@ -1,18 +1,16 @@
 // An instance's data directory, `node-N`, within a parent that several instances may share.
 
 import { randomBytes } from "node:crypto";
-import { existsSync } from "node:fs";
-import { mkdir, open, readFile, readdir, rename, rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 
 import { decode } from "../common/decode.js";
 import { ignore, messageOf } from "../common/errors.js";
 import { toError } from "../member/calls.js";
-import { Files } from "../storage/files.js";
-import { DIRECTORY_MODE, FILE_MODE } from "../storage/private_files.js";
-import { checksum } from "./checksum.js";
+import { FILE_MODE } from "../storage/private_files.js";
 import { locksExclusively, tryLock } from "./directory_lock.js";
+import { exists, fs, isMissing, makeDirectory, syncNames } from "./disk/fs.js";
+import { Store, spaceIn } from "./disk/store.js";
 import { newRecord, readRecord } from "./glue.js";
 
 /** @typedef {{ bytes: Uint8Array, cluster: string, hasCluster: boolean, isSeated: boolean }} InstanceRecord */
@@ -21,6 +19,8 @@ import { newRecord, readRecord } from "./glue.js";
 const [RECORD, STORE, OLD_STORE, COPIED] = ["instance", "store", "unused", "refused-copy"];
 /** A store that is to replace `STORE`: while it is written, and once it is complete. */
 const [PARTIAL_STORE, NEXT_STORE] = ["next.part", "next"];
+/** Marks a directory whose store did not open last time. */
+const FAILED = "failed";
 const NATIVE_STORE = /^store(-\d+-\d+\.\w+|\.redb)$/;
 
 /** The same as that of native nodes. */
@@ -43,24 +43,35 @@ export class Directory {
 
   /**
    * Locks a directory of this cluster. Those whose store has held a seat come first, so that a restart of fewer
-   * instances finds a quorum.
+   * instances finds a quorum. One that cannot be used comes last, so that it stops only one instance.
    *
    * @type {(parent: string, cluster: string) => Promise<Opened>}
    */
   static async choose(parent, cluster) {
     await makeDirectory(resolve(parent));
     const path = (/** @type {number} */ number) => resolve(parent, `node-${number}`);
-    const names = await readdir(parent);
+    const names = await fs.readdir(parent);
     if (names.some((name) => /^log-\d+$/.test(name))) {
       throw new Error('it has the store of a member from "paxoskv/ws", which instances cannot take over');
     }
     const numbers = names.flatMap((name) => /^node-([1-9]\d{0,8})$/.exec(name)?.[1] ?? []).map(Number);
-    const existing = await Promise.all(numbers.map(async (number) => ({ number, record: await read(path(number)) })));
-    const rank = (/** @type {(typeof existing)[number]} */ { record }) => (record?.isSeated ? 0 : 1);
+    const inspect = async (/** @type {number} */ number) => {
+      const [record, hasFailed] = [await read(path(number)).catch(ignore), await exists(join(path(number), FAILED))];
+      return { number, record, rank: hasFailed ? 2 : record?.isSeated ? 0 : 1 };
+    };
+    const existing = await Promise.all(numbers.map(inspect));
     const own = existing.filter(({ record }) => (record?.cluster ?? cluster) === cluster);
-    const queue = own.sort((one, other) => rank(one) - rank(other) || one.number - other.number);
+    /** @type {unknown[]} */
+    const errors = [];
+    for (const { number } of own.sort((one, other) => one.rank - other.rank || one.number - other.number)) {
+      const found = await Directory.#take(path(number), cluster).catch((error) => void errors.push(error));
+      if (!found) continue;
+      for (const error of errors) console.warn(`paxoskv: skipped a directory in ${parent}: ${messageOf(error)}`);
+      return found;
+    }
+    if (errors.length > 0) throw errors[0];
     for (let last = Math.max(0, ...numbers); ; ) {
-      const found = await Directory.#take(path(queue.shift()?.number ?? ++last), cluster);
+      const found = await Directory.#take(path(++last), cluster);
       if (found) return found;
     }
   }
@@ -74,7 +85,7 @@ export class Directory {
       const [directory, stored] = [new Directory(path, lock), await read(path)];
       if (stored && stored.cluster !== cluster) return await lock.release().then(() => undefined);
       await directory.#finishReplacing();
-      directory.#check(Boolean(stored));
+      await directory.#check(Boolean(stored));
       directory.isExclusive = await locksExclusively(path);
       const onlyJoins = !stored && (await hasNativeData(dirname(path), cluster));
       if (!onlyJoins) await warnOfNativeStores(dirname(path));
@@ -102,15 +113,23 @@ export class Directory {
 
   /** What the plan of its node needs. */
   get plan() {
-    return { data: this.store, ownsData: this.isExclusive };
+    /** @type {import("../types/hooks.js").StorageHook} */
+    const store = ({ fail }) => new Store(this.store, this.isExclusive, fail, (isOpen) => this.#noteOpening(isOpen));
+    return { data: this.store, ownsData: this.isExclusive, store, spaceIn };
+  }
+
+  /** @param {boolean} isOpen */
+  async #noteOpening(isOpen) {
+    const marker = join(this.#path, FAILED);
+    await (isOpen ? fs.rm(marker, { force: true }) : fs.writeFile(marker, "", { mode: FILE_MODE })).catch(ignore);
   }
 
   /** @param {boolean} hasRecord */
-  #check(hasRecord) {
-    if (!hasRecord && existsSync(this.store)) {
+  async #check(hasRecord) {
+    if (!hasRecord && (await exists(this.store))) {
       throw new Error(`${join(this.#path, RECORD)} is missing: delete its directory, and the instance rejoins`);
     }
-    if (existsSync(join(this.#path, COPIED))) {
+    if (await exists(join(this.#path, COPIED))) {
       throw new Error(
         `${this.#path} was refused because another copy of it was running: if the other seats are a quorum, delete ` +
           'it, and the instance rejoins; otherwise see "Copied directories" in docs/operations/recovery.md',
@@ -121,7 +140,7 @@ export class Directory {
   /** @param {Uint8Array} record */
   async save(record) {
     await this.#write(`${RECORD}.part`, record);
-    await rename(join(this.#path, `${RECORD}.part`), join(this.#path, RECORD));
+    await fs.rename(join(this.#path, `${RECORD}.part`), join(this.#path, RECORD));
     await syncNames(this.#path);
   }
 
@@ -132,33 +151,33 @@ export class Directory {
   }
 
   async discardStore() {
-    if (!existsSync(this.store)) return;
-    await rm(join(this.#path, OLD_STORE), { recursive: true, force: true });
-    await rename(this.store, join(this.#path, OLD_STORE));
+    if (!(await exists(this.store))) return;
+    await fs.rm(join(this.#path, OLD_STORE), { recursive: true, force: true });
+    await fs.rename(this.store, join(this.#path, OLD_STORE));
     await syncNames(this.#path);
   }
 
   /** @returns {Promise<Uint8Array[]>} The store's log entries. */
   async readStore() {
-    return existsSync(this.store) ? withFiles(this.store, (files) => files.read()) : [];
+    return (await exists(this.store)) ? withStore(this.store, (store) => store.read()) : [];
   }
 
   /** The rename to `NEXT_STORE` commits it, so a crash leaves either the old store or the new one. */
   async replaceStore(/** @type {Uint8Array[]} */ entries) {
     const partial = join(this.#path, PARTIAL_STORE);
     await this.#finishReplacing();
-    await withFiles(partial, (files) => files.write(entries, true));
-    await rename(partial, join(this.#path, NEXT_STORE));
+    await withStore(partial, (store) => store.write(entries, true));
+    await fs.rename(partial, join(this.#path, NEXT_STORE));
     await syncNames(this.#path);
     await this.#finishReplacing();
   }
 
   /** Drops a replacement that was not committed, and completes one that was. It is safe to interrupt and repeat. */
   async #finishReplacing() {
-    await rm(join(this.#path, PARTIAL_STORE), { recursive: true, force: true });
-    if (!existsSync(join(this.#path, NEXT_STORE))) return;
+    await fs.rm(join(this.#path, PARTIAL_STORE), { recursive: true, force: true });
+    if (!(await exists(join(this.#path, NEXT_STORE)))) return;
     await this.discardStore();
-    await rename(join(this.#path, NEXT_STORE), this.store);
+    await fs.rename(join(this.#path, NEXT_STORE), this.store);
     await syncNames(this.#path);
   }
 
@@ -168,26 +187,26 @@ export class Directory {
 
   /** @type {(name: string, bytes: Uint8Array) => Promise<void>} */
   async #write(name, bytes) {
-    const file = await open(join(this.#path, name), "w", FILE_MODE);
+    const file = await fs.open(join(this.#path, name), "w", FILE_MODE);
     await file.writeFile(bytes).then(() => file.sync()).finally(() => file.close());
   }
 }
 
-/** @type {<T>(store: string, work: (files: Files) => Promise<T>) => Promise<T>} Creates the store if it is missing. */
-async function withFiles(store, work) {
-  const files = new Files(store, checksum);
+/** @type {<T>(path: string, work: (store: Store) => Promise<T>) => Promise<T>} Creates the store if it is missing. */
+async function withStore(path, work) {
+  const store = new Store(path);
   try {
-    await files.open();
-    return await work(files);
+    await store.open();
+    return await work(store);
   } finally {
-    files.close();
+    store.close();
   }
 }
 
 /** @type {(directory: string) => Promise<InstanceRecord | undefined>} */
 async function read(directory) {
   const path = join(directory, RECORD);
-  const bytes = await readFile(path).catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error)));
+  const bytes = await fs.readFile(path).catch((error) => (isMissing(error) ? undefined : Promise.reject(error)));
   try {
     return bytes && { ...decode(readRecord(bytes)), bytes };
   } catch (thrown) {
@@ -201,11 +220,11 @@ async function read(directory) {
  * @type {(parent: string, cluster: string) => Promise<boolean>}
  */
 async function hasNativeData(parent, cluster) {
-  const entries = await readdir(parent, { withFileTypes: true });
-  const numbered = entries.filter((entry) => entry.isDirectory() && /^\d+$/.test(entry.name));
-  for (const directory of [parent, ...numbered.map(({ name }) => join(parent, name))]) {
+  const numbered = (await fs.readdir(parent)).filter((name) => /^\d+$/.test(name));
+  for (const directory of [parent, ...numbered.map((name) => join(parent, name))]) {
     // Without a record, it is the store of a node with a seat number, or a restored one.
-    const [names, record] = [await readdir(directory), await read(directory)];
+    const names = await fs.readdir(directory).catch((error) => (isMissing(error) ? [] : Promise.reject(error)));
+    const record = await read(directory);
     if (record ? record.cluster === cluster && record.hasCluster : names.some((name) => NATIVE_STORE.test(name))) {
       console.warn(`paxoskv: ${directory} has the data of a native node, so this instance only joins its cluster`);
       return true;
@@ -216,9 +235,9 @@ async function hasNativeData(parent, cluster) {
 
 /** Names the stores that no instance has adopted, as after `paxoskv restore`. Their cluster's name is unknown here. */
 async function warnOfNativeStores(/** @type {string} */ parent) {
-  const numbered = (await readdir(parent)).filter((name) => /^(node-)?\d+$/.test(name));
+  const numbered = (await fs.readdir(parent)).filter((name) => /^(node-)?\d+$/.test(name));
   for (const name of ["", ...numbered]) {
-    const names = (await readdir(join(parent, name)).catch(ignore)) ?? [];
+    const names = (await fs.readdir(join(parent, name)).catch(ignore)) ?? [];
     const isAdopted = names.includes(RECORD) && !name.startsWith("node-");
     if (isAdopted || !names.some((file) => NATIVE_STORE.test(file))) continue;
     console.warn(
@@ -226,17 +245,4 @@ async function warnOfNativeStores(/** @type {string} */ parent) {
         "restored, start a native instance on it, and give the other instances empty directories",
     );
   }
-}
-
-/** Also makes the names of the new directories durable. */
-async function makeDirectory(/** @type {string} */ path) {
-  const first = await mkdir(path, { recursive: true, mode: DIRECTORY_MODE });
-  for (let made = path; first && made.length >= first.length; made = dirname(made)) await syncNames(dirname(made));
-}
-
-/** Windows cannot sync a directory. */
-async function syncNames(/** @type {string} */ directory) {
-  if (process.platform === "win32") return;
-  const handle = await open(directory, "r");
-  await handle.sync().finally(() => handle.close());
 }

@@ -4,14 +4,17 @@
 // dead process leaves its socket behind, and replacing that would be a race. So the next owner binds the next number.
 //
 // A socket can be reached only within one kernel, so the lock is exclusive only on a local file system. Elsewhere it
-// just spreads instances over directories. `storage/files.js` fences off a second writer in any case.
+// just spreads instances over directories. `storage/files.js` then fences off a second writer.
 
 import { createHash } from "node:crypto";
-import { open, readdir, realpath, rm, statfs, writeFile } from "node:fs/promises";
+import { closeSync, openSync } from "node:fs";
 import { connect, createServer } from "node:net";
 
+import { clock } from "../common/clock.js";
 import { ignore } from "../common/errors.js";
+import { unlessAborted } from "../common/waiting.js";
 import { FILE_MODE } from "../storage/private_files.js";
+import { fs } from "./disk/fs.js";
 
 /** @typedef {{ release(): Promise<void> }} Lock */
 
@@ -29,33 +32,36 @@ const LOCAL = {
 /** The longest path of a socket on every system, in bytes, less the file's name. */
 const MAX_PATH = 88;
 
+/** How long a release waits for a stalled disk, in milliseconds. */
+const RETIRE_TIMEOUT = 1000;
+
 /** @type {(directory: string) => Promise<Lock | undefined>} Resolves to `undefined` if another instance has it. */
 export async function tryLock(directory) {
   if (process.platform === "win32") {
-    const name = createHash("sha256").update(await realpath(directory)).digest("hex");
+    const name = createHash("sha256").update(await fs.realpath(directory)).digest("hex");
     return bind(`\\\\.\\pipe\\paxoskv-${name}`);
   }
   if (Buffer.byteLength(directory) <= MAX_PATH) return lockNext(directory);
   if (process.platform !== "linux") throw new Error(`its path is longer than ${MAX_PATH} bytes: choose a shorter one`);
-  const handle = await open(directory, "r");
-  const lock = await lockNext(`/proc/self/fd/${handle.fd}`).catch(async (error) => {
-    await handle.close();
+  const descriptor = openSync(directory, "r");
+  const lock = await lockNext(`/proc/self/fd/${descriptor}`).catch((error) => {
+    closeSync(descriptor);
     throw error;
   });
-  if (!lock) return handle.close().then(() => undefined);
-  return { release: () => lock.release().then(() => handle.close()) };
+  if (!lock) return void closeSync(descriptor);
+  return { release: () => lock.release().then(() => closeSync(descriptor)) };
 }
 
 /** @type {(directory: string) => Promise<boolean>} Whether a lock there keeps out every other instance. */
 export async function locksExclusively(directory) {
   if (process.platform !== "linux") return false;
-  return statfs(directory).then(({ type }) => Object.values(LOCAL).includes(type), () => false);
+  return fs.statfs(directory).then(({ type }) => Object.values(LOCAL).includes(type), () => false);
 }
 
 /** @type {(directory: string) => Promise<Lock | undefined>} */
 async function lockNext(directory) {
   const numbers = async () =>
-    (await readdir(directory)).flatMap((name) => /^lock-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
+    (await fs.readdir(directory)).flatMap((name) => /^lock-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
   const path = (/** @type {number} */ number) => `${directory}/lock-${number}`;
   const areDead = async (/** @type {number[]} */ all) =>
     !(await Promise.all(all.map((number) => isAlive(path(number))))).includes(true);
@@ -69,10 +75,11 @@ async function lockNext(directory) {
     const now = await numbers();
     const others = now.filter((number) => number !== own);
     if (now.includes(own) && others.every((number) => earlier.includes(number)) && (await areDead(others))) {
-      await Promise.all(others.map((number) => rm(path(number), { force: true })));
+      await Promise.all(others.map((number) => fs.rm(path(number), { force: true })));
       // Closing removes the socket. The file that stays keeps its number from being used again.
-      const retire = () => writeFile(path(own + 1), "", { flag: "wx", mode: FILE_MODE }).catch(ignore);
-      return { release: () => retire().then(lock.release) };
+      const retire = (/** @type {AbortSignal} */ late) =>
+        unlessAborted(fs.writeFile(path(own + 1), "", { flag: "wx", mode: FILE_MODE }), late);
+      return { release: () => clock.within(RETIRE_TIMEOUT, ignore, retire).then(lock.release, lock.release) };
     }
   } catch (error) {
     await lock.release();

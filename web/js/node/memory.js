@@ -1,25 +1,44 @@
 // The store of an instance with the option `memory`. It outlasts its node, which restarts when it gets a seat.
 
-import { volatile } from "../storage/stores.js";
+import { Buffer } from "node:buffer";
+import { setImmediate } from "node:timers/promises";
+
+import { eachChange } from "./disk/entries.js";
+
+/** An entry that `readStore` returns ends after this many bytes. */
+const ENTRY = 1 << 20;
 
 export class Memory {
-  /** @type {Uint8Array[]} */
-  #log = [];
+  /** @type {Map<string, string>} Each key's last put, one character for each byte. Strings have the least overhead. */
+  #records = new Map();
   #opening = 0;
 
-  /** @type {import("../types/hooks.js").StorageHook} */
-  hook = (context) => ({
-    open: () => ++this.#opening,
-    read: () => this.#log,
-    write: async (entries, replace) => {
-      if (replace) this.#log = [];
-      for (const entry of entries) this.#log.push(entry);
-      await (await volatile(context)).write(entries, replace);
-    },
-  });
-
+  /** What the plan of its node needs. */
   get plan() {
-    return { store: this.hook };
+    const store = () => ({
+      rewritesItself: true,
+      open: () => ++this.#opening,
+      read: () => this.readStore(),
+      /** @type {(entries: Uint8Array[], replace: boolean) => Promise<void>} */
+      write: (entries, replace) => {
+        if (replace) this.#records.clear();
+        this.#apply(entries);
+        // As with a disk, inputs that arrive meanwhile share the next batch.
+        return setImmediate();
+      },
+    });
+    return { store };
+  }
+
+  /** @param {Uint8Array[]} entries */
+  #apply(entries) {
+    for (const entry of entries) {
+      const bytes = Buffer.from(entry.buffer, entry.byteOffset, entry.length);
+      eachChange(entry, (key, isPut, start, end) => {
+        if (isPut) this.#records.set(key, bytes.toString("latin1", start, end));
+        else this.#records.delete(key);
+      });
+    }
   }
 
   async save() {}
@@ -28,16 +47,24 @@ export class Memory {
 
   async close() {}
 
+  /** @returns {Uint8Array[]} */
   readStore() {
-    return this.#log;
+    const entries = [""];
+    for (const record of this.#records.values()) {
+      if (/** @type {string} */ (entries.at(-1)).length > ENTRY) entries.push(record);
+      else entries[entries.length - 1] += record;
+    }
+    return entries.filter(Boolean).map((entry) => Buffer.from(entry, "latin1"));
   }
 
   /** As in a directory, writing the new store counts as its first opening. */
   replaceStore(/** @type {Uint8Array[]} */ entries) {
-    [this.#log, this.#opening] = [entries, 1];
+    this.discardStore();
+    this.#apply(entries);
+    this.#opening = 1;
   }
 
   discardStore() {
-    [this.#log, this.#opening] = [[], 0];
+    [this.#records, this.#opening] = [new Map(), 0];
   }
 }

@@ -9,6 +9,7 @@
 
 import { clock } from "../common/clock.js";
 import { concat } from "../common/decode.js";
+import { awaitingDescriptors } from "./descriptors.js";
 import { LogFile, hasHeader } from "./log_file.js";
 import { parseV1 } from "./log_file_v1.js";
 import { DIRECTORY_MODE, FILE_MODE, restrict } from "./private_files.js";
@@ -20,12 +21,17 @@ const SPARE = 1 << 20;
 /** How often it looks for a later opening, in milliseconds. Nobody may ask an earlier one to write any more. */
 const LOOK = 1000;
 
+// An import would make bundlers look for it.
+const builtinFs = () => globalThis["process"].getBuiltinModule("node:fs/promises");
+
 export class Files {
   /** Is called with the reason, when it cannot be used any more. */
   onend;
+  /** Is called with a message for the operator. */
+  onwarn = (text) => console.warn(`paxoskv: ${text}`);
 
-  // An import would make bundlers look for it.
-  #fs = globalThis["process"].getBuiltinModule("node:fs/promises");
+  #fs;
+  #isExclusive;
   #folder;
   #seals;
   #opening = 0;
@@ -38,7 +44,9 @@ export class Files {
   #failure;
   #closed = new AbortController();
 
-  constructor(folder, checksum) {
+  /** With `isExclusive`, the caller keeps all other openings out, so a batch need not look for one. */
+  constructor(folder, checksum, fs = builtinFs(), isExclusive = false) {
+    [this.#fs, this.#isExclusive] = [awaitingDescriptors(fs, this.#closed.signal), isExclusive];
     [this.#folder, this.#seals] = [globalThis["process"].getBuiltinModule("node:path").resolve(folder), sealsBy(checksum)];
   }
 
@@ -57,14 +65,20 @@ export class Files {
     return Math.max(0, ...(await this.#numbers(kind)));
   }
 
-  async open() {
+  /** The open log's path, and the offset after the last frame that was begun. */
+  get log() {
+    return { path: this.#path("log", this.#opening), end: this.#layout.end };
+  }
+
+  /** `readEarlier` gets the path of the latest log, and returns the entries that the new one starts with. */
+  async open(readEarlier = (path) => this.#readEarlier(path)) {
     if (await this.#fs.mkdir(this.#folder, { recursive: true, mode: DIRECTORY_MODE })) await this.#syncNames(`${this.#folder}/..`);
     await restrict(this.#fs, this.#folder);
     while (!(await this.#claim()));
     await this.#syncNames(this.#folder);
     const [opened, before] = [await this.#latest("opened"), await this.#latest("log")];
     if (before < opened) throw damaged(`${this.#path("log", opened)} is missing`);
-    await this.write(before ? await this.#readEarlier(before) : [], true);
+    await this.write(before ? await readEarlier(this.#path("log", before)) : [], true);
     await this.#fs.writeFile(this.#path("opened", this.#opening), "", { mode: FILE_MODE });
     await this.#syncNames(this.#folder);
     for (const kind of ["log", "new", "opening", "opened"]) {
@@ -96,8 +110,7 @@ export class Files {
   }
 
   /** The entries in the log of an earlier opening. That may still be writing its last batch, which can look like damage. */
-  async #readEarlier(opening) {
-    const path = this.#path("log", opening);
+  async #readEarlier(path) {
     const wrong = (what) => damaged(`${path} ${what}`);
     for (let bytes = await this.#fs.readFile(path); ; ) {
       try {
@@ -114,6 +127,7 @@ export class Files {
     if (this.#failure) throw this.#failure;
     if (replace) await this.#replace(entries);
     else if (entries.length > 0) await this.#append(concat(entries)).catch((error) => Promise.reject((this.#failure = error)));
+    if (this.#isExclusive && entries.length > 0) return;
     const found = await this.#latest("opening");
     if (found > this.#opening) throw takenOver(found, this.#opening);
     const mark = found === this.#opening && (await this.#fs.readFile(this.#path("opening", found), "utf8"));
@@ -136,22 +150,31 @@ export class Files {
 
   /** Waits while the disk is full. Unlike a failed sync, a refused write is safe to repeat. */
   async #writeWhenFree(bytes, at) {
-    for (const { signal } = this.#closed; ; await clock.sleep(LOOK, signal)) {
+    const { signal } = this.#closed;
+    for (let wasFull = false; ; wasFull = true, await clock.sleep(LOOK, signal)) {
       try {
-        return await writeAt(this.#log, bytes, at);
+        await writeAt(this.#log, bytes, at);
+        return wasFull && this.onwarn(`the disk of ${this.#folder} has space again`);
       } catch (error) {
         if (signal.aborted || !["ENOSPC", "EDQUOT"].includes(error.code)) throw error;
+        if (!wasFull) this.onwarn(`the disk of ${this.#folder} is full: this seat cannot vote until you free some space`);
       }
     }
   }
 
+  /** `entries` may be an asynchronous iterable. Batches can be appended to the old log until it has ended. */
   async #replace(entries) {
     const [fresh, path, layout] = [this.#path("new", this.#opening), this.#path("log", this.#opening), new LogFile(this.#seals)];
     const file = await this.#fs.open(fresh, "w", FILE_MODE);
     try {
-      await writeAt(file, layout.create(entries, SPARE), 0);
+      for await (const entry of entries) {
+        const at = layout.end;
+        await writeAt(file, layout.append(entry), at);
+      }
+      await writeAt(file, layout.finish(SPARE), 0);
       await file.truncate(layout.reserved);
       await file.sync();
+      this.#closed.signal.throwIfAborted();
     } catch (error) {
       // The partial file may have taken the space that batches need.
       await file.truncate(0).catch(() => {});

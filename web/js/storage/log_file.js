@@ -82,17 +82,15 @@ export class LogFile {
   }
 
   /**
-   * The content of a new file, without the zeros at its end.
+   * Ends the initial frames of a new file, and returns its header.
    *
-   * @param {Uint8Array[]} bodies
    * @param {number} spare The bytes to reserve for later frames.
    * @returns {Uint8Array}
    */
-  create(bodies, spare) {
-    const frames = bodies.map((body) => this.append(body));
+  finish(spare) {
     this.#initialEnd = this.end;
     this.reserved = this.end + spare;
-    return concat([this.header(), ...frames]);
+    return this.header();
   }
 
   /** @returns {Uint8Array} */
@@ -125,20 +123,42 @@ export class LogFile {
    * @returns {Uint8Array[]}
    */
   parse(bytes, damaged) {
-    this.#parseHeader(bytes, damaged);
+    this.parseHeader(bytes, bytes.length, damaged);
     const bodies = [];
-    for (let body; (body = this.#bodyAt(bytes, frameStart(this.end))); ) {
-      bodies.push(body);
-      this.end = frameStart(this.end) + HEAD + body.length + 1;
-    }
-    if (this.end < this.#initialEnd || !this.#isTorn(bytes, frameStart(this.end))) {
-      throw damaged(`has a corrupt record at byte ${frameStart(this.end)}`);
-    }
+    for (let body; (body = this.next(bytes, 0)); ) bodies.push(body);
+    this.checkRest(bytes, 0, damaged);
     return bodies;
   }
 
-  /** @type {(bytes: Uint8Array, damaged: (what: string) => Error) => void} */
-  #parseHeader(bytes, damaged) {
+  /**
+   * Advances `end` and returns the next body, if `bytes` has an intact frame there.
+   *
+   * @param {Uint8Array} bytes A part of the file.
+   * @param {number} base The part's offset, a multiple of `SECTOR`.
+   */
+  next(bytes, base) {
+    const start = frameStart(this.end);
+    const body = this.#bodyAt(bytes, start - base, base);
+    if (body) this.end = start + HEAD + body.length + 1;
+    return body;
+  }
+
+  /** @type {(bytes: Uint8Array, base: number) => number} How long the part must be to hold the next frame. */
+  lengthForNext(bytes, base) {
+    const start = frameStart(this.end) - base;
+    return start + HEAD + (uint32(bytes, start) === uint32(bytes, start + 4) ? uint32(bytes, start) : 0) + 1;
+  }
+
+  /** @type {(bytes: Uint8Array, base: number, damaged: (what: string) => Error) => void} For the file's last part. */
+  checkRest(bytes, base, damaged) {
+    const start = frameStart(this.end);
+    if (this.end < this.#initialEnd || !this.#isTorn(bytes, start - base, base)) {
+      throw damaged(`has a corrupt record at byte ${start}`);
+    }
+  }
+
+  /** @type {(bytes: Uint8Array, fileLength: number, damaged: (what: string) => Error) => void} */
+  parseHeader(bytes, fileLength, damaged) {
     if (bytes.length < SECTOR) throw damaged("is truncated");
     const format = uint32(bytes, MAGIC.length);
     if (format !== FORMAT) throw damaged(`has the unknown format ${format}, unless a newer release wrote it`);
@@ -146,8 +166,8 @@ export class LogFile {
     if (!fields) throw damaged("has a corrupt header");
     this.reserved = toNumber(fields);
     this.#initialEnd = toNumber(fields.subarray(8));
-    this.#pad = fields.subarray(16);
-    if (bytes.length < this.reserved) throw damaged("is truncated");
+    this.#pad = new Uint8Array(fields.subarray(16));
+    if (fileLength < this.reserved) throw damaged("is truncated");
   }
 
   /** @type {(body: Uint8Array, start: number) => void} Applies or removes the pad, in place. */
@@ -159,25 +179,25 @@ export class LogFile {
     }
   }
 
-  /** @type {(bytes: Uint8Array, start: number) => Uint8Array | undefined} The body, if an intact frame starts here. */
-  #bodyAt(bytes, start) {
+  /** @type {(bytes: Uint8Array, start: number, base: number) => Uint8Array | undefined} An intact frame's body. */
+  #bodyAt(bytes, start, base) {
     const length = uint32(bytes, start);
     if (length === 0 || length !== uint32(bytes, start + 4) || start + HEAD + length >= bytes.length) return undefined;
     const sealed = new Uint8Array(bytes.subarray(start + 8, start + HEAD + length));
-    this.#mask(sealed.subarray(SUM), start);
-    return this.#seals.unseal(start, sealed);
+    this.#mask(sealed.subarray(SUM), base + start);
+    return this.#seals.unseal(base + start, sealed);
   }
 
   /**
    * Whether what follows the last intact frame is nothing, or one torn write. A frame is written only after the
    * previous one is durable, so anything else is damage to an acknowledged frame.
    *
-   * @type {(bytes: Uint8Array, start: number) => boolean}
+   * @type {(bytes: Uint8Array, start: number, base: number) => boolean}
    */
-  #isTorn(bytes, start) {
+  #isTorn(bytes, start, base) {
     let last = bytes.length - 1;
     while (last >= start && bytes[last] === 0) last--;
-    for (let at = start + 1; at <= last; at++) if (this.#bodyAt(bytes, at)) return false;
+    for (let at = start + 1; at <= last; at++) if (this.#bodyAt(bytes, at, base)) return false;
     if (last < start + HEAD || isBlank(bytes.subarray(start, nextSector(start)))) return true;
     const length = uint32(bytes, start);
     const marker = start + HEAD + length;

@@ -28,12 +28,13 @@ async function fromMemory() {
  * Returns the bytes that are free or that the store has already, and those that all programs together can use.
  *
  * @param {string} directory
+ * @param {(path: string) => Promise<string[]>} readdir
  */
-async function spaceIn(directory) {
+export async function spaceIn(directory, readdir = builtin("fs").promises.readdir) {
   const fs = builtin("fs");
   let existing = builtin("path").resolve(directory);
   // A listing can wait for the disk, and must not block heartbeats. The synchronous calls read the kernel's caches.
-  const names = fs.existsSync(existing) ? await fs.promises.readdir(existing) : [];
+  const names = fs.existsSync(existing) ? await readdir(existing) : [];
   for (let depth = 0; depth < 64 && !fs.existsSync(existing); depth++) existing = builtin("path").dirname(existing);
   const { bavail, bfree, blocks, bsize } = fs.statfsSync(existing);
   if (blocks === 0) throw new Error("the file system reports no size");
@@ -66,15 +67,16 @@ export async function defaultQuota(plan) {
  * next. `ceiling` is what fits without the files of other programs.
  *
  * @param {string} directory
+ * @param {(directory: string) => ReturnType<typeof spaceIn>} space
  */
-export async function diskCapacity(directory) {
+export async function diskCapacity(directory, space = spaceIn) {
   /** @type {number | undefined} */
   let bytes;
   /** @type {number | undefined} */
   let ceiling;
   const measure = async () => {
     try {
-      const { own, all } = await spaceIn(directory);
+      const { own, all } = await space(directory);
       const next = Math.ceil(own / DISK_SHARE);
       ceiling = all / DISK_SHARE;
       if (bytes === undefined || Math.abs(next - bytes) > bytes / SMALL_CHANGE) bytes = next;

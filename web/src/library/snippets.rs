@@ -61,6 +61,7 @@ ship! {
     "/js/member/tenure.js"
     "/js/rust/rust_locks.js"
     "/js/storage/checked_store.js"
+    "/js/storage/descriptors.js"
     "/js/storage/files.js"
     "/js/storage/indexed_db.js"
     "/js/storage/log_file.js"

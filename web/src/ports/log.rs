@@ -47,6 +47,9 @@ extern "C" {
     /// Whether nobody else can open the store.
     #[wasm_bindgen(method, getter, js_name = isExclusive)]
     fn is_exclusive(this: &Disk) -> bool;
+    /// Whether the store drops outdated records without being asked.
+    #[wasm_bindgen(method, getter, js_name = rewritesItself)]
+    fn rewrites_itself(this: &Disk) -> bool;
 
     type Failure;
 
@@ -102,7 +105,7 @@ impl Log {
     fn write(&mut self, puts: &[Record], removes: &[Vec<u8>], replace: bool) -> Promise {
         let all = Array::new();
         for entry in entries::write(puts, removes) {
-            self.grown += entry.len();
+            self.grown = self.grown.saturating_add(entry.len());
             all.push(&Uint8Array::from(entry.as_slice()));
         }
         self.grown = if replace { 0 } else { self.grown };
@@ -134,7 +137,7 @@ impl Storage for Log {
 
     async fn apply(&mut self, batch: Batch) -> Result<(), StorageError> {
         done(self.write(&batch.puts, &batch.removes, false)).await?;
-        if self.grown > (GROWTH * self.dense).max(LEAST) {
+        if self.grown > (GROWTH * self.dense).max(LEAST) && !self.disk.rewrites_itself() {
             // A failed rewrite is harmless and is retried later. If the store was opened again, the next batch fails.
             self.grown = 0;
             self.load().await.ok();

@@ -1,12 +1,12 @@
 // The lock that keeps two instances out of one directory.
 
 import assert from "node:assert/strict";
-import fs from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import net from "node:net";
 import { test } from "node:test";
 
 import { locksExclusively, tryLock } from "../../pkg/node/directory_lock.js";
+import { fs } from "../../pkg/node/disk/fs.js";
 import { settings } from "./support.mjs";
 
 function mock(t, module, name, replacement) {
