@@ -13,6 +13,7 @@ use paxoskv::storage::{LogStorage, StorageError};
 use paxoskv::{Backup, Cluster, Contents, Error, SavedKey, Seat, data_folder};
 
 use super::deadline::{Deadline, TIMEOUT, timed};
+use super::js_store;
 use super::omitted::Omitted;
 use crate::cli::args::{BackupArgs, InspectArgs, RestoreArgs};
 use crate::cli::failure::{Exit, Failure};
@@ -181,22 +182,50 @@ fn open(file: &Path) -> Result<BackupReader<impl BufRead + use<>>, Failure> {
 /// Merges the contents of the stores in these directories.
 fn read_stores(dirs: &[PathBuf]) -> Result<Contents, Failure> {
     let mut all: Option<Contents> = None;
+    let mut add = |dir: &Path, contents| match &mut all {
+        Some(all) => all.add(contents).map_err(|error| unusable(dir, &error)),
+        None => {
+            all = Some(contents);
+            Ok(())
+        }
+    };
     for dir in dirs {
-        let records = LogStorage::read(dir).map_err(|error| match error {
-            StorageError::InUse(_) => Failure::error(format!(
-                "the store {} is in use by another process: stop that node, or use `paxoskv backup`",
-                dir.display()
-            )),
-            error => Failure::error(error.to_string()),
-        })?;
-        let named = |error: Error| Failure::error(format!("{}: {error}", dir.display()));
-        let contents = Contents::read(records).map_err(named)?;
-        match &mut all {
-            Some(all) => all.add(contents).map_err(named)?,
-            None => all = Some(contents),
+        let parse = |records| Contents::read(records).map_err(|error| unusable(dir, &error));
+        let is_native = LogStorage::exists(dir);
+        if let Some(store) = js_store::find(dir).filter(|_| !is_native) {
+            add(dir, parse(js_store::read(&store).map_err(unreadable(dir))?)?)?;
+            continue;
+        }
+        let mut has_store = false;
+        for store in js_store::find_in_parent(dir).iter().filter(|_| !is_native) {
+            let records = js_store::read(store).map_err(unreadable(store))?;
+            let contents = (!records.is_empty()).then(|| Contents::read(records)).transpose();
+            // An instance that has not joined yet has nothing to add.
+            let contents = contents.map_err(|error| unusable(store, &error))?;
+            if let Some(contents) = contents.filter(|its| its.cluster_id.is_some()) {
+                add(store, contents)?;
+                has_store = true;
+            }
+        }
+        if !has_store {
+            add(dir, parse(LogStorage::read(dir).map_err(unreadable(dir))?)?)?;
         }
     }
     all.ok_or_else(|| Failure::new(Exit::Usage, "specify at least one data directory"))
+}
+
+fn unreadable(dir: &Path) -> impl Fn(StorageError) -> Failure {
+    move |error| match error {
+        StorageError::InUse(_) => Failure::error(format!(
+            "the store {} is in use by another process: stop that node, or use `paxoskv backup`",
+            dir.display()
+        )),
+        error => Failure::error(error.to_string()),
+    }
+}
+
+fn unusable(dir: &Path, error: &Error) -> Failure {
+    Failure::error(format!("{}: {error}", dir.display()))
 }
 
 /// If the source cannot be read, marks the data directory like any failed restore, so that no node starts empty there.

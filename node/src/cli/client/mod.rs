@@ -14,6 +14,7 @@
 //! | `watch` | `watch` and its quorum notices |
 //! | `listings` | `keys`, `locks` and `sessions` |
 //! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
+//! | `js_store` | Reading the stores of the npm package, for those two |
 //! | `omitted` | The warning about keys that a backup leaves out |
 //! | `recover` | `recover` and its confirmation |
 //! | `upgrade` | `upgrade`, and the releases that other commands show |
@@ -27,6 +28,7 @@ pub(super) mod backup;
 pub(super) mod deadline;
 mod erase_prefix;
 pub(super) mod identity;
+mod js_store;
 mod listings;
 mod misread;
 pub(super) mod observer;
