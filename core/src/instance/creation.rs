@@ -12,28 +12,26 @@
 //! never comes back. An instance remembers the first seats of its attempts, and agrees to no other while one of them
 //! may still be running elsewhere, or while most of them have lost their directories.
 
+use std::future::pending;
+use std::pin::pin;
 use std::time::Duration;
 
 use futures::StreamExt;
+use futures::future::{Either, select};
 use futures::stream::FuturesUnordered;
 
 use super::discovery::{Answer, Everyone};
+use super::pacing::{FAST_INTERVAL, Pacing, Pause};
 use super::record::Founder;
 use super::report::{Report, Since};
 use super::running::{Instance, Stop};
-use super::timeouts::Timeouts;
+use super::timeouts::{Timeouts, within};
 use super::{Host, Network, Node, reasons};
+use crate::api::Cluster;
 use crate::replica::FirstStore;
 use crate::settings::millis;
 use crate::timer::Timer;
 use crate::types::{Error, Seat};
-
-/// The pause between rounds while an instance is missing or disagrees.
-const SLOW_INTERVAL: Duration = Duration::from_millis(400);
-
-/// The same while all are there, for the first rounds of an attempt.
-const FAST_INTERVAL: Duration = Duration::from_millis(50);
-const FAST_ROUNDS: u32 = 20;
 
 /// The result of a round.
 enum Progress {
@@ -46,22 +44,15 @@ enum Progress {
 impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
     /// Returns once the cluster exists, and the record says so.
     pub(super) async fn find_cluster(&mut self) -> Result<(), Stop> {
-        let (mut timeouts, mut rounds_together) = (Timeouts::default(), 0);
+        let (mut timeouts, mut pacing) = (Timeouts::default(), Pacing::default());
         loop {
-            let (waits_for, pause) = match self.round(&mut timeouts).await? {
+            let (waits_for, pause) = match self.round(&mut timeouts, &mut pacing).await? {
                 Progress::Exists => break,
-                Progress::Blocked(waits_for) => {
-                    rounds_together = 0;
-                    (waits_for, SLOW_INTERVAL)
-                }
-                Progress::Creating => {
-                    rounds_together = FAST_ROUNDS.min(rounds_together + 1);
-                    let pause = if rounds_together < FAST_ROUNDS { FAST_INTERVAL } else { SLOW_INTERVAL };
-                    (reasons::CREATION.into(), pause)
-                }
+                Progress::Blocked(waits_for) => (waits_for, pacing.while_blocked()),
+                Progress::Creating => (reasons::CREATION.into(), pacing.while_creating(self.node.is_some())),
             };
             self.show(None, Some(waits_for));
-            match self.wait(self.node_ended(), pause).await? {
+            match self.pause(pause, &mut pacing).await? {
                 None => {}
                 Some(Error::Refused { .. } | Error::Removed { .. }) if self.abandon_attempt().await => break,
                 Some(Error::Refused { .. } | Error::Removed { .. }) => {}
@@ -77,7 +68,39 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
         Ok(())
     }
 
-    async fn round(&mut self, timeouts: &mut Timeouts) -> Result<Progress, Stop> {
+    /// Waits until another round is due. Returns the reason if the node has ended.
+    async fn pause(&self, pause: Pause, pacing: &mut Pacing) -> Result<Option<Error>, Stop> {
+        let before = self.io.responder.read(|shared| shared.visits);
+        let arrival = async {
+            self.io.responder.until(|now| (now.visits - before > pause.usual_visits).then_some(())).await;
+            pacing.interrupted();
+        };
+        let (ended, arrival, created) = (pin!(self.node_ended()), pin!(arrival), pin!(self.follow_node()));
+        Ok(match self.wait(select(ended, select(arrival, created)), pause.limit).await? {
+            Some(Either::Left((error, _))) => Some(error),
+            Some(Either::Right(_)) | None => None,
+        })
+    }
+
+    /// Resolves once the node is in a cluster, and the observer has learned of it.
+    async fn follow_node(&self) {
+        let Some(node) = &self.node else { return pending().await };
+        self.until_in_cluster(node.cluster()).await;
+        self.client.dial(&self.report.peers);
+        self.until_in_cluster(self.client.cluster()).await;
+    }
+
+    async fn until_in_cluster(&self, node: &Cluster) {
+        let mut statuses = node.statuses();
+        while node.id().is_none() {
+            // The ID may be published after the last change of the status.
+            if within(&self.io.timer, statuses.next(), FAST_INTERVAL).await == Some(None) {
+                return pending().await;
+            }
+        }
+    }
+
+    async fn round(&mut self, timeouts: &mut Timeouts, pacing: &mut Pacing) -> Result<Progress, Stop> {
         let was_open = self.record.is_some();
         self.open().await?;
         if self.report.has_cluster {
@@ -107,6 +130,7 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
             return Ok(Progress::Exists);
         }
         let reports = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
+        pacing.answered(reports.clone().filter(|its| its.nonce != self.report.nonce).count());
         let withdrawn = reports.filter(|its| its.says(|its| its.is_leaving) && !its.has_old_store);
         let withdrawn: Vec<_> = withdrawn.map(|report| report.directory).collect();
         let is_void =

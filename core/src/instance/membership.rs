@@ -1,7 +1,7 @@
 //! Running the node with the store in an existing cluster.
 
 use std::convert::Infallible;
-use std::future::pending;
+use std::future::{pending, ready};
 use std::pin::pin;
 use std::time::Duration;
 
@@ -93,9 +93,14 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
             let (limit, interval) =
                 if is_settled { (IDLE_TICK, IDLE_SURVEY_INTERVAL) } else { (TICK, SURVEY_INTERVAL) };
             self.change_survey(|survey| survey.set_interval(interval));
-            if let Some(Some(error)) =
-                self.wait(self.next_event(&informed, published.as_ref()), limit).await?
-            {
+            let event = async {
+                let linked = pin!(self.observer_gets_quorum());
+                match select(pin!(self.next_event(&informed, published.as_ref())), linked).await {
+                    Either::Left((error, _)) => error,
+                    Either::Right(_) => None,
+                }
+            };
+            if let Some(Some(error)) = self.wait(event, limit).await? {
                 self.handle_end(error).await?;
             }
         }
@@ -161,6 +166,14 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
         match select(pin!(self.node_ended()), pin!(changed)).await {
             Either::Left((error, _)) => Some(error),
             Either::Right(_) => None,
+        }
+    }
+
+    /// Resolves once the observer has a quorum, if the instance waits for that. The node's status does not show it.
+    async fn observer_gets_quorum(&self) {
+        let has_quorum = self.client.cluster().statuses().any(|status| ready(status.quorum));
+        if !(self.waits_for(reasons::OBSERVER) && has_quorum.await) {
+            pending().await
         }
     }
 
@@ -231,7 +244,8 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
             step = self.decide(run, &view, survey).await?;
             has_caught_up = match role {
                 Role::Holder(_) => status.seats.iter().any(|seat| seat.state == SeatState::Own),
-                role => role == Role::Spare && run.has_caught_up,
+                // A seat counts a spare as complete once it has listed the last page, before the values are fetched.
+                role => role == Role::Spare && run.has_caught_up && view.has_copy,
             };
         }
         let seat = if let Role::Holder(seat) = role { Some(seat) } else { None };

@@ -12,6 +12,7 @@
 //! | `responder` | Answering them, and the state that the instance's tasks share |
 //! | `survey`, `surveying` | The peers' latest reports, and the task that fetches them |
 //! | `discovery`, `creation` | Whether the reports allow a new cluster, and creating it |
+//! | `pacing` | How often the peers are asked until then |
 //! | `seating`, `departure` | Which store should take which seat, while the instance stays and when it leaves |
 //! | `membership`, `leaving` | Running the node with the store, and handing its seat over |
 //! | `recovery` | Replacing a cluster that has lost its quorum |
@@ -25,6 +26,7 @@ mod departure;
 mod discovery;
 mod leaving;
 mod membership;
+mod pacing;
 mod reasons;
 mod record;
 mod recovery;

@@ -64,6 +64,8 @@ pub(super) struct Shared {
     pub(super) has_directory: bool,
     /// Whether a peer has said that the cluster exists.
     pub(super) is_invited: bool,
+    /// How often its report has been requested.
+    pub(super) visits: u64,
     /// Whether the last instance is about to stop.
     pub(super) is_hidden: bool,
     /// The last epoch for whose end the store is reserved.
@@ -132,8 +134,10 @@ impl Responder {
 
     /// Returns the first frame for a new connection, or `None` while the instance is starting or stopping.
     pub fn report(&self) -> Option<Vec<u8>> {
-        let shared = self.lock();
-        (shared.has_directory && !shared.is_hidden).then(|| shared.report.encode())
+        self.change(|shared| {
+            shared.visits += 1;
+            (shared.has_directory && !shared.is_hidden).then(|| shared.report.encode())
+        })
     }
 
     /// Returns the frame that answers a request.

@@ -271,6 +271,10 @@ impl<'a, H: Host, N: Network, C: Timer> Instance<'a, H, N, C> {
         }
     }
 
+    pub(super) fn waits_for(&self, reason: &str) -> bool {
+        self.state.waits_for.as_deref() == Some(reason)
+    }
+
     /// Logs those of the warnings that did not apply before.
     pub(super) fn warn_of(&mut self, warnings: Vec<String>) {
         warnings.iter().filter(|text| !self.warnings.contains(text)).for_each(|text| self.host.warn(text));

@@ -68,6 +68,7 @@ impl Deployment {
             load_time: Cell::default(),
             lookup_time: Cell::default(),
             lookup_failures: Cell::default(),
+            connections: Cell::default(),
         });
         let peers = Rc::new(RefCell::new(addresses(1..=listed)));
         let (running, disks, written) = Default::default();

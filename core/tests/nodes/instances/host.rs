@@ -46,6 +46,8 @@ pub(super) struct Site {
     pub(super) lookup_time: Cell<Duration>,
     /// How many of a thousand lookups fail.
     pub(super) lookup_failures: Cell<u64>,
+    /// How many connections the instances have opened for reports and requests.
+    pub(super) connections: Cell<u64>,
 }
 
 impl Site {
@@ -291,6 +293,7 @@ impl instance::Network for Host {
     }
 
     async fn ask(&self, address: &str, request: Option<Vec<u8>>) -> Result<Vec<u8>, String> {
+        self.0.site.connections.update(|count| count + 1);
         self.travel(address).await;
         let responder = self.0.site.responders.borrow().get(address).cloned();
         let answer = match (responder.as_ref().and_then(Responder::report), responder.zip(request)) {

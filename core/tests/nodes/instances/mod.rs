@@ -6,6 +6,7 @@ mod elastic;
 mod events;
 mod host;
 mod oracle;
+mod pacing;
 mod recovery;
 mod replacement;
 mod schedules;
