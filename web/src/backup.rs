@@ -1,5 +1,5 @@
 //! The frames of a backup file. JavaScript adds the title and the checksums.
-// The other side is `js/workerd/backup.js`.
+// The other side is `js/common/backup.js`.
 
 use std::time::Duration;
 

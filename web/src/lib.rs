@@ -23,7 +23,8 @@
 //! | `library` | The API for Rust applications |
 //! | `start`, `setup` | Node construction and options |
 //! | `node` | Operations on a node |
-//! | `backup` | Backups of Durable Objects (the `ws` build only) |
+//! | `backup` | Backups of Durable Objects and instances (the `ws` and `node` builds) |
+//! | `restore` | Checking what an instance restores (feature `node`) |
 //! | `claim` | Requests for locks, leaderships and names |
 //! | `listing` | Listings of keys and locks |
 //! | `owned` | Handles for sessions, holdings and received messages |
@@ -41,8 +42,8 @@
 mod answer;
 #[cfg(all(
     target_family = "wasm",
-    feature = "ws",
-    not(any(feature = "libp2p", feature = "library", feature = "node"))
+    any(feature = "node", all(feature = "ws", not(feature = "libp2p"))),
+    not(feature = "library")
 ))]
 mod backup;
 #[cfg(target_family = "wasm")]
@@ -65,6 +66,8 @@ mod node;
 mod owned;
 #[cfg(target_family = "wasm")]
 mod ports;
+#[cfg(all(target_family = "wasm", feature = "node", not(feature = "library")))]
+mod restore;
 #[cfg(all(target_family = "wasm", feature = "webrtc", not(feature = "library")))]
 mod room;
 #[cfg(target_family = "wasm")]
@@ -80,6 +83,8 @@ pub use instance::{Handle, Instance, Recovery, new_record, read_record};
 pub use native::has_web_sockets;
 #[cfg(all(target_family = "wasm", feature = "libp2p", not(feature = "library")))]
 pub use native::read_ticket;
+#[cfg(all(target_family = "wasm", feature = "node", not(feature = "library")))]
+pub use restore::adopt_store;
 #[cfg(all(target_family = "wasm", feature = "webrtc", not(feature = "library")))]
 pub use room::{Seating, restore};
 #[cfg(all(target_family = "wasm", not(feature = "library")))]

@@ -2,7 +2,7 @@
 // See `docs/internals/formats.md#instances`.
 
 use crate::codec::{Malformed, Reader, Wire, Writer, decode, encode, wire_struct};
-use crate::replica::created_for;
+use crate::replica::{Contents, created_for, has_never_run};
 use crate::storage;
 use crate::types::{ClusterId, Error, Seat};
 
@@ -134,6 +134,26 @@ impl Record {
     ) -> Result<Self, Error> {
         let (cluster, claim) = created_for(store)?.unwrap_or_else(|| (cluster.to_owned(), None));
         Ok(Self { has_cluster, claim, is_seated: claim.is_some(), ..Self::new(&cluster, directory) })
+    }
+
+    /// The record of this directory once it has this restored store, whose cluster's name it then bears. The cluster
+    /// grows like a recovered one. Returns `None` if a node has run on the store.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] if the store is damaged.
+    pub fn with_restored(&self, store: Vec<storage::Record>) -> Result<Option<Self>, Error> {
+        if !has_never_run(&store)? {
+            return Ok(None);
+        }
+        let Contents { cluster: name, cluster_id, .. } = Contents::read(store)?;
+        let recovered = cluster_id.map(|cluster| Recovered { cluster, replaces: Vec::new() });
+        Ok(Some(Self {
+            has_cluster: true,
+            claim: Seat::new(1),
+            is_seated: true,
+            lineage: Lineage { sole_seat_of: cluster_id, seal: None, recovered, is_growing: true },
+            ..Self::new(&name, self.directory)
+        }))
     }
 
     /// Reads a stored record.

@@ -8,6 +8,7 @@ import { decode } from "../common/decode.js";
 import { ignore, messageOf } from "../common/errors.js";
 import { toError } from "../member/calls.js";
 import { FILE_MODE } from "../storage/private_files.js";
+import { adopt, isAdopted, isClaimed, resumeAdoption } from "./backup/adopt.js";
 import { locksExclusively, tryLock } from "./directory_lock.js";
 import { exists, fs, isMissing, makeDirectory, syncNames } from "./disk/fs.js";
 import { Store, spaceIn } from "./disk/store.js";
@@ -21,6 +22,8 @@ const [RECORD, STORE, OLD_STORE, COPIED] = ["instance", "store", "unused", "refu
 const [PARTIAL_STORE, NEXT_STORE] = ["next.part", "next"];
 /** Marks a directory whose store did not open last time. */
 const FAILED = "failed";
+/** What `paxoskv restore` leaves in its directory if it fails. */
+const UNFINISHED = "restore.unfinished";
 const NATIVE_STORE = /^store(-\d+-\d+\.\w+|\.redb)$/;
 
 /** The same as that of native nodes. */
@@ -87,11 +90,7 @@ export class Directory {
       await directory.#finishReplacing();
       await directory.#check(Boolean(stored));
       directory.isExclusive = await locksExclusively(path);
-      const onlyJoins = !stored && (await hasNativeData(dirname(path), cluster));
-      if (!onlyJoins) await warnOfNativeStores(dirname(path));
-      const record = stored?.bytes ?? firstRecord(cluster, onlyJoins);
-      if (!stored) await directory.save(record);
-      return { directory, record };
+      return { directory, record: await directory.#begin(cluster, stored?.bytes) };
     } catch (error) {
       await lock.release();
       throw error;
@@ -105,6 +104,10 @@ export class Directory {
   constructor(path, lock) {
     this.#path = path;
     this.#lock = lock;
+  }
+
+  get path() {
+    return this.#path;
   }
 
   get store() {
@@ -135,6 +138,31 @@ export class Directory {
           'it, and the instance rejoins; otherwise see "Copied directories" in docs/operations/recovery.md',
       );
     }
+  }
+
+  /**
+   * Returns its record. It adopts a restored store if the parent has no other data of the cluster.
+   *
+   * @param {string} cluster
+   * @param {Uint8Array | undefined} stored
+   */
+  async #begin(cluster, stored) {
+    const parent = dirname(this.#path);
+    const places = [parent, ...(await numbered(parent, /^\d+$/))];
+    const resumed = stored && (await resumeAdoption(this, stored, places));
+    if (resumed) return resumed;
+    const isEmpty = !(await hasStores(parent, cluster));
+    if (isEmpty) await checkRestores(places);
+    const [native, ...others] = isEmpty || !stored ? await withNativeData(places, cluster) : [];
+    const record = stored ?? firstRecord(cluster, Boolean(native));
+    if (!stored) await this.save(record);
+    const adopted = isEmpty && native && others.length === 0 && (await adopt(this, record, native));
+    if (adopted) return adopted;
+    if (stored || !native) await warnOfNativeStores(parent);
+    else if (!(await isClaimed(native))) {
+      console.warn(`paxoskv: ${native} has the data of a native node, so this instance only joins its cluster`);
+    }
+    return record;
   }
 
   /** @param {Uint8Array} record */
@@ -214,35 +242,58 @@ async function read(directory) {
   }
 }
 
-/**
- * Whether a native node keeps this cluster in `parent`. An empty cluster must not take the place of its data.
- *
- * @type {(parent: string, cluster: string) => Promise<boolean>}
- */
-async function hasNativeData(parent, cluster) {
-  const numbered = (await fs.readdir(parent)).filter((name) => /^\d+$/.test(name));
-  for (const directory of [parent, ...numbered.map((name) => join(parent, name))]) {
-    // Without a record, it is the store of a node with a seat number, or a restored one.
-    const names = await fs.readdir(directory).catch((error) => (isMissing(error) ? [] : Promise.reject(error)));
-    const record = await read(directory);
-    if (record ? record.cluster === cluster && record.hasCluster : names.some((name) => NATIVE_STORE.test(name))) {
-      console.warn(`paxoskv: ${directory} has the data of a native node, so this instance only joins its cluster`);
-      return true;
-    }
+/** @type {(parent: string, pattern: RegExp) => Promise<string[]>} The paths whose names match. */
+async function numbered(parent, pattern) {
+  return (await fs.readdir(parent)).filter((name) => pattern.test(name)).map((name) => join(parent, name));
+}
+
+/** @type {(parent: string, cluster: string) => Promise<boolean>} Whether any instance of this cluster has a store. */
+async function hasStores(parent, cluster) {
+  for (const path of await numbered(parent, /^node-\d+$/)) {
+    const isOwn = ((await read(path).catch(ignore))?.cluster ?? cluster) === cluster;
+    if (isOwn && (await exists(join(path, STORE)).catch(() => true))) return true;
   }
   return false;
 }
 
+/** An empty cluster must not take the place of one that was to be restored. */
+async function checkRestores(/** @type {string[]} */ places) {
+  for (const place of places) {
+    if (!(await exists(join(place, UNFINISHED)))) continue;
+    throw new Error(`a restore into ${place} did not finish: run it again, or delete that directory`);
+  }
+}
+
+/**
+ * The directories in which a native node keeps this cluster. An empty cluster must not take the place of their data.
+ *
+ * @type {(places: string[], cluster: string) => Promise<string[]>}
+ */
+async function withNativeData(places, cluster) {
+  const found = [];
+  for (const place of places) {
+    // Without a record, it is the store of a node with a seat number, or a restored one.
+    const record = await read(place);
+    if (record ? record.cluster === cluster && record.hasCluster : await hasNativeStore(place)) found.push(place);
+  }
+  return found;
+}
+
+/** @type {(directory: string) => Promise<boolean>} */
+async function hasNativeStore(directory) {
+  const names = await fs.readdir(directory).catch((error) => (isMissing(error) ? [] : Promise.reject(error)));
+  return names.some((name) => NATIVE_STORE.test(name)) && !(await isAdopted(directory));
+}
+
 /** Names the stores that no instance has adopted, as after `paxoskv restore`. Their cluster's name is unknown here. */
 async function warnOfNativeStores(/** @type {string} */ parent) {
-  const numbered = (await fs.readdir(parent)).filter((name) => /^(node-)?\d+$/.test(name));
-  for (const name of ["", ...numbered]) {
-    const names = (await fs.readdir(join(parent, name)).catch(ignore)) ?? [];
-    const isAdopted = names.includes(RECORD) && !name.startsWith("node-");
-    if (isAdopted || !names.some((file) => NATIVE_STORE.test(file))) continue;
+  const own = await numbered(parent, /^node-\d+$/);
+  for (const place of [parent, ...(await numbered(parent, /^\d+$/)), ...own]) {
+    if (!(await hasNativeStore(place).catch(ignore))) continue;
+    if (!own.includes(place) && ((await exists(join(place, RECORD))) || (await isClaimed(place)))) continue;
     console.warn(
-      `paxoskv: ${join(parent, name)} has the store of a native node, which this instance does not use: if it was ` +
-        "restored, start a native instance on it, and give the other instances empty directories",
+      `paxoskv: ${place} has the store of a native node, which this instance does not use: if it was restored, stop ` +
+        "all instances, and restore into `1` within a new `data` directory",
     );
   }
 }

@@ -34,3 +34,4 @@ export class Instance {
 
 export function newRecord(cluster: string, id: Uint8Array, hasCluster: boolean): Uint8Array;
 export function readRecord(record: Uint8Array): Uint8Array;
+export function adoptStore(record: Uint8Array, entries: Uint8Array[]): Uint8Array | undefined;

@@ -34,7 +34,7 @@ pub use contents::{Contents, new_store, new_store_at};
 pub(crate) use digests::Digests;
 pub(crate) use round_zero::RoundZero;
 pub(crate) use stall::Stall;
-pub(crate) use store::{Expected, Store, created_for};
+pub(crate) use store::{Expected, Store, created_for, has_never_run};
 pub use store::{stored_acceptor, stored_epoch, stored_key};
 pub(crate) use succession::FirstStore;
 pub(crate) use syncs::Syncs;

@@ -1,5 +1,6 @@
-//! Tabs in a cluster with native nodes.
+//! Tabs in a cluster with native nodes, and the data that the binary shares with Node.
 
+mod backups;
 mod libp2p;
 mod spares;
 mod two_clusters;

@@ -495,6 +495,11 @@ pub(crate) fn created_for(records: &[Record]) -> Result<Option<(String, Option<S
     Ok(Meta::find(Rules::of_thread(), records)?.map(|meta| (meta.cluster, meta.seat)))
 }
 
+/// Whether a restore has made this store, and no node has run on it since.
+pub(crate) fn has_never_run(records: &[Record]) -> Result<bool, Error> {
+    Ok(Meta::find(Rules::of_thread(), records)?.is_some_and(|meta| meta.boot == 0))
+}
+
 /// Decodes the last epoch in which the store was a voter. Returns `None` for any other record.
 ///
 /// For tools and tests that inspect a store.
