@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import fs from "node:fs";
 import promises from "node:fs/promises";
 import { createInterface } from "node:readline";
@@ -58,17 +58,20 @@ test("rewrites keep the log small, and every batch that was written meanwhile", 
 
 test("a batch waits while the rewritten log takes the place of the old one", LIMIT, async () => {
   const directory = await fresh();
-  let [files, count, isSynced] = [0, 0, false];
+  let [files, count] = [0, 0];
+  const steps = new EventEmitter();
   const log = intercepted(directory, (file, path) => {
     if (!path.includes("/new-") || ++files === 1) return file;
     const sync = file.sync.bind(file);
-    // The writer below would append many batches to the old log in this time.
-    file.sync = () => sleep(300).then(sync).then(() => (isSynced = true));
-    return file;
+    // The new log is complete by now. This leaves a batch the time to go to the old one.
+    return Object.assign(file, { sync: () => (steps.emit("copied"), sleep(300).then(sync)) });
   });
   await using(log, async () => {
-    while (!isSynced) await log.write([batch(count++)], false);
+    const copied = once(steps, "copied");
+    while (files < 2) await log.write([batch(count++)], false);
+    await copied;
     await log.write([batch(count++)], false);
+    await log.read();
   });
   assert.deepEqual(await recordsIn(new Store(directory)), recordsAfter(count));
 });
