@@ -5,7 +5,12 @@ import globals from "globals";
 
 import { EXEMPT } from "./exempt.js";
 
-const NODE_SCRIPTS = ["**/*.mjs", "web/lint/*.js", "web/js/node/*.js", "web/examples/{cron,members}/*.js"];
+const NODE_SCRIPTS = [
+  "**/*.{mjs,cjs}",
+  "web/lint/*.js",
+  "web/js/node/**/*.js",
+  "web/examples/{cron,members,bundlers/next-server}/**/*.js",
+];
 
 export default [
   { ignores: [...EXEMPT, "**/target/", "**/.wrangler/", "**/pkg/", "tests/compat/frozen/"] },
@@ -19,4 +24,5 @@ export default [
   { ignores: NODE_SCRIPTS, languageOptions: { globals: globals.browser } },
   { files: ["web/js/workerd/*.js"], languageOptions: { globals: { WebSocketPair: "readonly" } } },
   { files: NODE_SCRIPTS, languageOptions: { globals: globals.nodeBuiltin } },
+  { files: ["web/examples/bundlers/jest/*"], languageOptions: { globals: { ...globals.commonjs, ...globals.jest } } },
 ];

@@ -3,6 +3,8 @@
 // It applies to what runs, so a JSDoc comment may name any type. `cargo xtask check structure` finds cycles within a
 // directory.
 
+import { posix } from "node:path";
+
 const MEMBER = ["member/", "storage/", "common/"];
 
 /** What each entry and directory may import, apart from a directory's own files. Anything unlisted imports nothing. */
@@ -23,7 +25,10 @@ const MAY_IMPORT = {
   "webrtc/": [...MEMBER, "browser/"],
   "rust/": [...MEMBER, "browser/"],
   "workerd/": MEMBER,
-  "node/": MEMBER,
+  "node/": [...MEMBER, "node/backup/", "node/disk/", "node/tls/"],
+  "node/backup/": [...MEMBER, "node/disk/", "node/glue.js"],
+  "node/tls/": ["node/disk/", "common/"],
+  "node/disk/": ["storage/", "common/"],
 
   "testing/": MEMBER,
   "member/": ["storage/", "browser/", "common/"],
@@ -44,12 +49,18 @@ function restrict(files, allowed, message) {
   return { files: [`web/js/${files}`], rules: { "no-restricted-syntax": ["error", { selector, message }] } };
 }
 
+/** A file or directory, as the files of the directory `from` import it. */
+function relative(from, to) {
+  const path = posix.relative(from, to) + (to.endsWith("/") ? "/" : "");
+  return path.startsWith("../") ? path : `./${path}`;
+}
+
 export default [
   restrict("**/*.js", [], "Add this file or its directory to web/lint/imports.config.js"),
   ...Object.entries(MAY_IMPORT).map(([place, others]) => {
     const message = `${place} may import only ${others.join(", ") || "its own files"}`;
     return place.endsWith("/")
-      ? restrict(`${place}*.js`, ["./", ...others.map((other) => `../${other}`)], message)
+      ? restrict(`${place}*.js`, ["./", ...others.map((other) => relative(place, other))], message)
       : restrict(place, others.map((other) => `./${other}`), message);
   }),
 ];
