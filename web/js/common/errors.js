@@ -48,4 +48,4 @@ export const throwUncaught = (error) =>
 export const dataCleared = (message) => Object.assign(new PaxosError("Storage", message), { dataCleared: true });
 
 /** The private method of a message that tells its sender that no answer will come. */
-export const REFUSE = Symbol("refuse");
+export const REFUSE = Symbol.for("paxoskv.refuse");
