@@ -20,7 +20,9 @@ function write(file, text) {
 }
 
 async function bundle(entry, options) {
-  const common = { bundle: true, platform: "node", target: "node20", write: false };
+  // Only a page's clock uses `import.meta.url`.
+  const define = { "import.meta.url": "undefined" };
+  const common = { bundle: true, platform: "node", target: "node20", define, write: false };
   return (await build({ entryPoints: [entry], ...common, ...options })).outputFiles[0].text;
 }
 
@@ -92,9 +94,7 @@ async function writeCommonJs() {
   write("cjs/package.json", '{ "type": "commonjs", "sideEffects": false }\n');
   write("cjs/errors.js", await bundle("lib/errors.js", { format: "cjs" }));
   for (const entry of ["node.js", "messages.js"]) {
-    // Only a page's clock uses `import.meta.url`.
-    const define = { "import.meta.url": "undefined" };
-    write(`cjs/${entry}`, await bundle(entry, { format: "cjs", plugins: [keepShared], define }));
+    write(`cjs/${entry}`, await bundle(entry, { format: "cjs", plugins: [keepShared] }));
   }
   const types = readdirSync("types").map((name) => `types/${name}`);
   for (const file of ["node.d.ts", "messages.d.ts", ...types]) write(`cjs/${file}`, read(file));

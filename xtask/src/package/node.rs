@@ -7,8 +7,9 @@ use crate::files::write;
 use crate::run::{command, root, run};
 use crate::tools::{NODE, npm};
 
-const NOT_BUILT: &str = r#"throw new Error("this package was built without Node.js and npm, which paxoskv/node needs: \
-install them, run `cargo xtask web node`, and install the package again");
+const NOT_BUILT: &str = r#"throw new Error(
+  "paxoskv/node was built without Node.js and npm: install them, run `cargo xtask web node`, and install again",
+);
 "#;
 
 /// Runs `web/build/node.mjs` in a package. Without Node.js and npm, the entry throws an error that says so.
@@ -23,5 +24,5 @@ pub(super) fn complete(package: &Path) -> Result<(), String> {
 fn write_refusal(package: &Path) -> Result<(), String> {
     // Without the exports, a `SyntaxError` would come first.
     write(&package.join("node.js"), format!("export let PaxosError, join;\n{NOT_BUILT}"))?;
-    write(&package.join("node.cjs"), NOT_BUILT)
+    write(&package.join("cjs/node.js"), NOT_BUILT)
 }

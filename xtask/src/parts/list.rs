@@ -239,6 +239,7 @@ fn long() -> Vec<Part> {
             .reads(&["tests/e2e/network"])
             .queue(Queue::Waiting),
         npm("long/rolling-restarts", node::rolling_restarts),
+        npm("long/next", node::next),
         npm("long/workerd", || Subset::Workerd.run(Tier::Long)),
         browsers("long/tabs", || Subset::Tabs.run(Tier::Long)),
         browsers("long/devices", || Subset::Devices.run(Tier::Long))

@@ -18,6 +18,15 @@ pub(super) fn rolling_restarts() -> Result<(), String> {
     known_failures::run(node.env("PAXOSKV_TEST_RESTARTS", "30"), known_failures::in_tap, &[])
 }
 
+/// Servers that Next.js has built, with both of its bundlers.
+pub(super) fn next() -> Result<(), String> {
+    known_failures::run(
+        &mut tests(&[root().join("web/tests/package/next.mjs")])?,
+        known_failures::in_tap,
+        &[],
+    )
+}
+
 /// The command that runs test files in a network namespace. It prints TAP.
 pub(super) fn tests(files: &[PathBuf]) -> Result<Command, String> {
     // Node names a file whose process does not exit in time, but still waits for the children of that process.
