@@ -38,6 +38,12 @@ impl Journal {
         self.since(0).iter().filter(|line| line["event"] == event).count()
     }
 
+    /// The names of the events that are among `names`, in order.
+    pub(super) fn events<'a>(&self, names: &[&'a str]) -> Vec<&'a str> {
+        let name_of = |line: &Json| names.iter().copied().find(|name| line["event"] == *name);
+        self.since(0).iter().filter_map(name_of).collect()
+    }
+
     /// Waits for another acknowledged write and another lock holder, so that no test passes by being stuck.
     #[track_caller]
     pub(super) fn wait_for_progress(&self) {

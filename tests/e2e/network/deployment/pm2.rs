@@ -27,6 +27,7 @@ fn pm2(lan: &Lan, journal: &Journal, arguments: &[&str]) -> Process {
 
 /// `options` are those of `join`.
 fn survives_reloads(lan: &Lan, mut options: Json) {
+    let is_on_disk = options["data"].is_string();
     options["secret"] = std::fs::read_to_string(lan.path("secret")).unwrap().into();
     let app = json!({
         "name": "app",
@@ -35,7 +36,8 @@ fn survives_reloads(lan: &Lan, mut options: Json) {
         "exec_mode": "cluster",
         "instances": PROCESSES,
         "wait_ready": true,
-        "listen_timeout": 60_000,
+        // A start that has to sit this out fails the test.
+        "listen_timeout": 3_600_000,
         "kill_timeout": 45_000,
         "env": { "OPTIONS": options.to_string() },
     });
@@ -52,12 +54,27 @@ fn survives_reloads(lan: &Lan, mut options: Json) {
         // No process has crashed, or was killed before it had left.
         assert_eq!((journal.count("started"), journal.count("left")), (starts, starts - PROCESSES));
     };
+    let run = |arguments: &[&str]| {
+        let ended = pm2(lan, &journal, arguments).end();
+        assert_eq!(ended.status, Some(0), "{ended:?}");
+    };
     wait_until_healed(PROCESSES);
-    for reloads in 1..=2 {
-        // pm2 replaces two processes at a time.
-        let reloaded = pm2(lan, &journal, &["reload", "app"]).end();
-        assert_eq!(reloaded.status, Some(0), "{reloaded:?}");
-        wait_until_healed((reloads + 1) * PROCESSES);
+    poll("the last process to be ready", || journal.count("ready") > 0);
+
+    // Each process stops only after its successor has seen all seats up, and before the next one starts.
+    let steps = ["started", "ready", "left"];
+    let earlier = journal.events(&steps).len();
+    run(&["reload", "app", "--parallel", "1"]);
+    wait_until_healed(2 * PROCESSES);
+    assert_eq!(journal.events(&steps)[earlier..], steps.repeat(PROCESSES));
+
+    // By default, pm2 replaces two processes at a time. That must lose nothing either.
+    run(&["reload", "app"]);
+    wait_until_healed(3 * PROCESSES);
+    if is_on_disk {
+        run(&["stop", "app"]);
+        run(&["start", "app"]);
+        wait_until_healed(4 * PROCESSES);
     }
     journal.check(lan, 1, FIRST_PORT);
 }

@@ -10,8 +10,10 @@ const peers = ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"];
 const cluster = await join("app", { peers, leaveOnSignal: true, ...JSON.parse(process.env.OPTIONS) });
 cluster.closed.then(() => record("left"));
 
-// The first start must not wait: pm2 starts one process after the other, and creating the cluster needs them all.
-if (process.env.restart_time !== "0") await cluster.ready();
+// Wait only if all instances run. Otherwise pm2 is starting them in turn, and would never get to the next.
+const probes = await Promise.allSettled(peers.map((peer) => fetch(`http://${peer}/readyz`)));
+const allRun = !cluster.address || probes.every(({ status }) => status === "fulfilled");
+if (allRun) await cluster.ready().then(() => record("ready"));
 process.send("ready");
 
 /** @param {unknown} error */
