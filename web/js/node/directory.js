@@ -117,7 +117,7 @@ export class Directory {
   /** What the plan of its node needs. */
   get plan() {
     /** @type {import("../types/hooks.js").StorageHook} */
-    const store = ({ fail }) => new Store(this.store, this.isExclusive, fail, (isOpen) => this.#noteOpening(isOpen));
+    const store = ({ fail }) => new Store(this.store, fail, (isOpen) => this.#noteOpening(isOpen));
     return { data: this.store, ownsData: this.isExclusive, store, spaceIn };
   }
 

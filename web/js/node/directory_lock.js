@@ -4,7 +4,7 @@
 // dead process leaves its socket behind, and replacing that would be a race. So the next owner binds the next number.
 //
 // A socket can be reached only within one kernel, so the lock is exclusive only on a local file system. Elsewhere it
-// just spreads instances over directories. `storage/files.js` then fences off a second writer.
+// just spreads instances over directories. `storage/files.js` fences off a second writer in any case.
 
 import { createHash } from "node:crypto";
 import { closeSync, openSync } from "node:fs";

@@ -31,7 +31,6 @@ export class Files {
   onwarn = (text) => console.warn(`paxoskv: ${text}`);
 
   #fs;
-  #isExclusive;
   #folder;
   #seals;
   #opening = 0;
@@ -44,9 +43,9 @@ export class Files {
   #failure;
   #closed = new AbortController();
 
-  /** With `isExclusive`, the caller keeps all other openings out, so a batch need not look for one. */
-  constructor(folder, checksum, fs = builtinFs(), isExclusive = false) {
-    [this.#fs, this.#isExclusive] = [awaitingDescriptors(fs, this.#closed.signal), isExclusive];
+  /** @param {any} fs Has the functions of `node:fs/promises` that this uses. */
+  constructor(folder, checksum, fs = builtinFs()) {
+    this.#fs = awaitingDescriptors(fs, this.#closed.signal);
     [this.#folder, this.#seals] = [globalThis["process"].getBuiltinModule("node:path").resolve(folder), sealsBy(checksum)];
   }
 
@@ -70,7 +69,7 @@ export class Files {
     return { path: this.#path("log", this.#opening), end: this.#layout.end };
   }
 
-  /** `readEarlier` gets the path of the latest log, and returns the entries that the new one starts with. */
+  /** @param {(path: string) => unknown} readEarlier Gets the latest log, and returns the entries that the new one starts with. */
   async open(readEarlier = (path) => this.#readEarlier(path)) {
     if (await this.#fs.mkdir(this.#folder, { recursive: true, mode: DIRECTORY_MODE })) await this.#syncNames(`${this.#folder}/..`);
     await restrict(this.#fs, this.#folder);
@@ -127,7 +126,6 @@ export class Files {
     if (this.#failure) throw this.#failure;
     if (replace) await this.#replace(entries);
     else if (entries.length > 0) await this.#append(concat(entries)).catch((error) => Promise.reject((this.#failure = error)));
-    if (this.#isExclusive && entries.length > 0) return;
     const found = await this.#latest("opening");
     if (found > this.#opening) throw takenOver(found, this.#opening);
     const mark = found === this.#opening && (await this.#fs.readFile(this.#path("opening", found), "utf8"));

@@ -37,13 +37,13 @@ const recordsIn = (store) => using(store, async () => replay(await store.read())
 /** A log in this thread. `intercept` gets each file that it opens. */
 function intercepted(directory, intercept, warnings = []) {
   const open = async (path, ...rest) => intercept(await promises.open(path, ...rest), path);
-  return new Log({ ...promises, open }, directory, true, { warn: (text) => warnings.push(text), fail() {} });
+  return new Log({ ...promises, open }, directory, { warn: (text) => warnings.push(text), fail() {} });
 }
 
 test("rewrites keep the log small, and every batch that was written meanwhile", LIMIT, async () => {
   const [directory, count] = [await fresh(), 1200];
   let [written, largest] = [0, 0];
-  await using(new Store(directory, true), async (store) => {
+  await using(new Store(directory), async (store) => {
     for (let n = 0; n < count; n++) {
       written += batch(n).length;
       await store.write([batch(n)], false);
@@ -108,7 +108,7 @@ test("a kill during a rewrite loses no acknowledged batch", LIMIT, async () => {
 test("reading in slices accepts and refuses the same files as reading at once", LIMIT, async () => {
   const directory = await fresh();
   await using(new Store(directory), async (store) => {
-    for (const [n, size] of [300, 200_000, 70_000, 1400].entries()) await store.write([put(`${n}`, size, n + 1)], false);
+    for (const size of [300, 200_000, 70_000, 1400]) await store.write([put(`${size}`, size, 1)], false);
   });
   const bytes = fs.readFileSync(logOf(directory));
   const end = bytes.findLastIndex(Boolean) + 1;
@@ -131,19 +131,19 @@ test("reading in slices accepts and refuses the same files as reading at once", 
   assert.deepEqual([...outcomes].sort(), [0, 1, 2, 3, "is damaged"]);
 });
 
-test("without an exclusive lock, a write after a takeover fails", LIMIT, async () => {
+test("a write after a takeover fails", LIMIT, async () => {
   const directory = await fresh();
-  await using(new Store(directory, false), (earlier) =>
+  await using(new Store(directory), (earlier) =>
     using(new Store(directory), () => assert.rejects(earlier.write([batch(0)], false), /has taken this store over/)),
   );
 });
 
-test("a store that is deleted ends, even with an exclusive lock", LIMIT, async () => {
+test("a store that is deleted ends", LIMIT, async () => {
   const directory = await fresh();
   let fail;
   const failed = new Promise((resolve) => (fail = resolve));
   const alive = setInterval(() => {}, 1000);
-  await using(new Store(directory, true, fail), async () => {
+  await using(new Store(directory, fail), async () => {
     fs.rmSync(`${directory}/opening-1`);
     assert.match(await failed, /was emptied|ENOENT/);
   }).finally(() => clearInterval(alive));

@@ -40,14 +40,12 @@ export class Log {
   /**
    * @param {Fs} fs
    * @param {string} directory
-   * @param {boolean} isExclusive
    * @param {Events} events
    */
-  constructor(fs, directory, isExclusive, events) {
+  constructor(fs, directory, events) {
     this.#fs = awaitingDescriptors(fs, this.#closed.signal);
     this.#events = events;
-    const files = new Files(directory, checksum, fs, isExclusive);
-    this.#files = Object.assign(files, { onend: events.fail, onwarn: events.warn });
+    this.#files = Object.assign(new Files(directory, checksum, fs), { onend: events.fail, onwarn: events.warn });
   }
 
   /** @returns {Promise<number>} The opening's number. */

@@ -20,10 +20,11 @@ export function service(fs, notify) {
     return log;
   };
   return {
-    /** @type {(store: number, directory: string, isExclusive: boolean) => Promise<number>} */
-    open(store, directory, isExclusive) {
-      const on = (/** @type {Notice["event"]} */ event) => (/** @type {string} */ text) => notify({ store, event, text });
-      logs.set(store, new Log(fs, directory, isExclusive, { warn: on("warn"), fail: on("fail") }));
+    /** @type {(store: number, directory: string) => Promise<number>} */
+    open(store, directory) {
+      /** @type {(event: Notice["event"]) => (text: string) => void} */
+      const on = (event) => (text) => notify({ store, event, text });
+      logs.set(store, new Log(fs, directory, { warn: on("warn"), fail: on("fail") }));
       return logOf(store).open();
     },
     read: (/** @type {number} */ store) => logOf(store).read(),

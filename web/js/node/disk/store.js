@@ -1,6 +1,7 @@
 // A seat's store, for the application's thread. Each batch is one message to the worker, where `log.js` writes it.
 
 import { ignore } from "../../common/errors.js";
+import { awaitingDescriptors } from "../../storage/descriptors.js";
 import { explain } from "./errors.js";
 import { Thread, shared } from "./thread.js";
 
@@ -16,24 +17,29 @@ export class Store {
   /** A stalled disk blocks its worker, so no two stores share one. */
   #thread = shared.stores.size === 0 ? shared : new Thread();
   #directory;
-  #isExclusive;
+  #closed = new AbortController();
   #onopen;
 
   /**
    * @param {string} directory
-   * @param {boolean} isExclusive Whether a lock keeps every other process out.
    * @param {(reason: string) => void} fail Called if the store ends between two calls.
    * @param {(isOpen: boolean) => unknown} onopen Awaited when it has opened, or has failed to.
    */
-  constructor(directory, isExclusive = false, fail = ignore, onopen = ignore) {
-    [this.#directory, this.#isExclusive, this.#onopen] = [directory, isExclusive, onopen];
-    this.#thread.stores.set(this.#id, (event, text) => (event === "fail" ? fail(text) : console.warn(`paxoskv: ${text}`)));
+  constructor(directory, fail = ignore, onopen = ignore) {
+    this.#directory = directory;
+    this.#onopen = onopen;
+    const warn = (/** @type {string} */ text) => console.warn(`paxoskv: ${text}`);
+    this.#thread.stores.set(this.#id, (event, text) => ({ fail, warn })[event](text));
   }
 
   /** @returns {Promise<number>} */
   async open() {
-    const opening = this.#call("open", this.#directory, this.#isExclusive);
-    await this.#onopen(await opening.then(() => true, () => false));
+    const { signal } = this.#closed;
+    // The worker may have to start first.
+    const { open } = awaitingDescriptors({ open: () => this.#call("open", this.#directory) }, signal);
+    const opening = open();
+    const isOpen = await opening.then(() => true, () => false);
+    if (!signal.aborted) await this.#onopen(isOpen);
     return opening;
   }
 
@@ -49,13 +55,14 @@ export class Store {
 
   /** Does not wait, because the disk may be stalled. */
   close() {
+    this.#closed.abort();
     if (this.#thread.stores.delete(this.#id)) this.#call("close").catch(ignore);
   }
 
   /** @type {Thread["call"]} */
   #call(name, ...values) {
     return this.#thread.call(name, this.#id, ...values).catch((cause) => {
-      throw new Error(explain(cause), { cause });
+      throw Object.assign(new Error(explain(cause), { cause }), { code: cause.code });
     });
   }
 }

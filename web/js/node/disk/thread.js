@@ -11,8 +11,8 @@ import source from "./worker_source.js";
 
 /** @import { Notice } from "./service.js" */
 
-/** Node's permission model forbids workers, unless it has `--allow-worker`. */
-export const mayStartWorker = process.permission?.has("worker") ?? true;
+/** Node's permission model forbids workers by default, and would not limit the files of this one. */
+export const mayStartWorker = !process.permission;
 
 /** A worker without a store or an open file ends after this many milliseconds. */
 const IDLE = 1000;
@@ -47,8 +47,9 @@ export class Thread {
     });
   }
 
+  /** @returns {Record<string, (...values: any[]) => unknown>} */
   #startInline() {
-    console.warn("paxoskv: without --allow-worker, the store shares the application's thread and thread pool");
+    console.warn("paxoskv: under the permission model, the store shares the application's thread and thread pool");
     return service(/** @type {any} */ (promises), (notice) => this.#notify(notice));
   }
 
@@ -90,10 +91,10 @@ export class Thread {
     this.#worker = undefined;
     // A worker needs descriptors to start, and callers wait for those.
     const code = cause.code === "ERR_WORKER_INIT_FAILED" ? /E[MN]FILE/.exec(cause.message)?.[0] : undefined;
-    const error = Object.assign(new Error(`the store's worker thread has failed: ${cause.message}`, { cause }), { code });
-    for (const { reject } of this.#pending.values()) reject(error);
+    const error = new Error(`the store's worker thread has failed: ${cause.message}`, { cause });
+    for (const { reject } of this.#pending.values()) reject(Object.assign(error, { code }));
     this.#pending.clear();
-    for (const notify of this.stores.values()) notify("fail", error.message);
+    if (!code) for (const notify of this.stores.values()) notify("fail", error.message);
   }
 }
 
