@@ -38,7 +38,7 @@
 //!
 //! ```text
 //! deprecated
-//! instance, recipes, room
+//! instance, metrics, recipes, room
 //! api
 //! driver
 //! replica
@@ -56,6 +56,7 @@
 //! |---|---|
 //! | `deprecated` | Aliases for names from earlier releases; any module may re-export its own |
 //! | `instance` | How instances with identical settings create a cluster, and share its seats |
+//! | `metrics` | The names under which nodes export their [`Counters`] |
 //! | [`recipes`] | Locks, elections, barriers and unique names |
 //! | `room` | Which devices of a room hold its seats |
 //! | `api` | The [`Cluster`] handle and its calls |
@@ -78,6 +79,8 @@ mod driver;
 #[doc(hidden)]
 pub mod instance;
 pub mod memory;
+#[doc(hidden)]
+pub mod metrics;
 pub mod paxos;
 mod random;
 pub mod recipes;

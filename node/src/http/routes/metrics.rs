@@ -8,6 +8,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use paxoskv_core::metrics::{self, About, signed};
 use paxoskv_core::{Counters, Seat};
 use paxoskv_links::outstanding::Outstanding;
 use prometheus_client::encoding::text::encode;
@@ -15,7 +16,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
-use prometheus_client::registry::{Registry, Unit};
+use prometheus_client::registry::{Metric, Registry, Unit};
 
 use super::status::current;
 use super::trouble::Trouble;
@@ -31,11 +32,7 @@ pub(in crate::http) struct Metrics {
     requests: Family<Labels, Counter>,
     seconds: Family<Labels, Histogram, fn() -> Histogram>,
     series: Mutex<Vec<Series>>,
-    quorum: Gauge,
-    cluster_size: Gauge,
-    seats_up: Gauge,
-    epoch: Gauge,
-    observers: Gauge,
+    status: [Gauge; metrics::STATUS.len()],
     watchers: Gauge,
     core: Core,
     links: Links,
@@ -61,94 +58,30 @@ struct Links {
 
 /// Metrics copied from the core's `Counters`.
 struct Core {
-    waiting: Gauge,
-    keys: Gauge,
-    vacant: Gauge,
-    store: Gauge,
-    quota: Gauge,
-    leases: Gauge,
-    missed: Gauge,
-    ended: Counter,
-    requests: Counter,
+    gauges: [Gauge; metrics::GAUGES.len()],
+    totals: [Counter; metrics::TOTALS.len()],
     proposals: Family<Labels, Counter>,
-    hedged: Counter,
-    outbid: Counter,
-    gets: Counter,
-    local_gets: Counter,
-    quorum_reads: Counter,
-    batches: Counter,
     batch_seconds: Counter<f64, AtomicU64>,
 }
 
 impl Core {
     fn new(registry: &mut Registry) -> Self {
-        let waiting = gauge(registry, "requests_waiting", "Requests in flight, including watches");
-        let keys = gauge(registry, "keys", "Keys known to this node");
-        let vacant = gauge(registry, "vacant_keys", "Vacant keys awaiting compaction");
-        let store = gauge(registry, "store_bytes", "Size of this node's store, as the quota counts it");
-        let quota = gauge(registry, "quota_bytes", "The cluster's quota");
-        let leases = gauge(registry, "leases", "Leases with attached keys");
-        let missed =
-            gauge(registry, "missed_decisions", "Decisions that this node has missed and has yet to fetch");
-        let mut counter = |name: &str, help: &str| {
-            let counter = Counter::default();
-            registry.register(name, help, counter.clone());
-            counter
-        };
-        let requests = counter("requests", "Requests received by this node");
-        let hedged = counter("hedged_requests", "Requests that stopped waiting for a slow seat");
-        let outbid = counter("outbid_ballots", "Ballots pre-empted by higher ones, a sign of contention");
-        let gets = counter("gets", "Gets received by this node");
-        let local_gets = counter("local_gets", "Local gets, which read only this node's learned state");
-        let quorum_reads = counter("quorum_reads", "Reads that queried a quorum");
-        let batches = counter("disk_batches", "Write batches made durable");
-        let ended = counter("ended_leases", "Leases that have ended");
-        let proposals = Family::default();
-        let help = "Proposals by path: at the key's home seat, forwarded to it, or in two phases";
-        registry.register("proposals", help, proposals.clone());
-        let batch_seconds = Counter::default();
-        let help = "Total time spent making write batches durable";
-        registry.register_with_unit("disk", help, Unit::Seconds, batch_seconds.clone());
-        Self {
-            waiting,
-            keys,
-            vacant,
-            store,
-            quota,
-            leases,
-            missed,
-            ended,
-            requests,
-            proposals,
-            hedged,
-            outbid,
-            gets,
-            local_gets,
-            quorum_reads,
-            batches,
-            batch_seconds,
-        }
+        let gauges = metrics::GAUGES.map(|(about, _)| register(registry, about));
+        let totals = metrics::TOTALS.map(|(about, _)| register(registry, about));
+        let proposals = register(registry, metrics::PROPOSALS);
+        let (batch_seconds, (name, help)) = (Counter::default(), metrics::DISK);
+        registry.register_with_unit(name, help, Unit::Seconds, batch_seconds.clone());
+        Self { gauges, totals, proposals, batch_seconds }
     }
 
     fn set(&self, now: &Counters) {
-        self.waiting.set(now.waiting as i64);
-        self.keys.set(now.keys as i64);
-        self.vacant.set(now.vacant as i64);
-        self.store.set(now.store_bytes as i64);
-        self.quota.set(i64::try_from(now.quota_bytes).unwrap_or(i64::MAX));
-        self.leases.set(now.leases as i64);
-        self.missed.set(now.missed as i64);
-        set(&self.ended, now.ended);
-        set(&self.requests, now.requests);
-        set(&self.hedged, now.hedged);
-        set(&self.outbid, now.outbid);
-        set(&self.gets, now.gets);
-        set(&self.local_gets, now.local_gets);
-        set(&self.quorum_reads, now.quorum_reads);
-        set(&self.batches, now.batches);
-        for (path, count) in
-            [("home", now.proposed_at_home), ("forwarded", now.forwarded), ("two_phases", now.ballots)]
-        {
+        for (gauge, (_, read)) in self.gauges.iter().zip(metrics::GAUGES) {
+            gauge.set(signed(read(now)));
+        }
+        for (counter, (_, read)) in self.totals.iter().zip(metrics::TOTALS) {
+            set(counter, read(now));
+        }
+        for (path, count) in metrics::proposals(now) {
             set(&self.proposals.get_or_create(&vec![("path", path.to_owned())]), count);
         }
         // The counter stores an `f64` as its bits.
@@ -158,12 +91,9 @@ impl Core {
 
 impl Links {
     fn new(registry: &mut Registry, counted: Vec<Arc<Outstanding>>) -> Self {
-        let queued = gauge(registry, "queued_bytes", "Bytes queued for sending to other nodes");
-        let dropped = Counter::default();
-        registry.register("dropped_frames", "Frames dropped because a link was too slow", dropped.clone());
-        let relayed = Family::default();
-        let help = "For each linked seat: 1 if the link passes through a relay, otherwise 0";
-        registry.register("link_relayed", help, relayed.clone());
+        let queued = register(registry, ("queued_bytes", "Bytes queued for sending to other nodes"));
+        let dropped = register(registry, ("dropped_frames", "Frames dropped because a link was too slow"));
+        let relayed = register(registry, metrics::LINK_RELAYED);
         Self { counted, relayed, queued, dropped }
     }
 
@@ -182,10 +112,10 @@ impl Links {
     }
 }
 
-fn gauge(registry: &mut Registry, name: &str, help: &str) -> Gauge {
-    let gauge = Gauge::default();
-    registry.register(name, help, gauge.clone());
-    gauge
+fn register<M: Metric + Clone + Default>(registry: &mut Registry, (name, help): About) -> M {
+    let metric = M::default();
+    registry.register(name, help, metric.clone());
+    metric
 }
 
 /// Sets a counter to a total that is maintained elsewhere.
@@ -196,41 +126,21 @@ fn set(counter: &Counter, to: u64) {
 impl Metrics {
     /// Registers all metrics. `links` has the counters of each transport.
     pub(in crate::http) fn new(links: Vec<Arc<Outstanding>>, trouble: Trouble) -> Self {
-        let mut registry = Registry::with_prefix("paxoskv");
+        let mut registry = Registry::with_prefix(metrics::PREFIX);
         registry.register_collector(Box::new(trouble));
         // A gauge, because scrapers of the older text format do not know the type `info`.
-        let build = Family::<Labels, Gauge>::default();
+        let build: Family<Labels, Gauge> = register(&mut registry, metrics::BUILD);
         build.get_or_create(&vec![("version", env!("CARGO_PKG_VERSION").to_owned())]).set(1);
-        registry.register("build_info", "Always 1, with this node's release as a label", build);
-        let mut gauge = |name, help| gauge(&mut registry, name, help);
-        let quorum = gauge("quorum", "1 if this node sees a quorum that can vote, otherwise 0");
-        let cluster_size = gauge("cluster_size", "Number of seats in the cluster");
-        let seats_up = gauge("seats_up", "Seats reachable from this node, including its own");
-        let epoch = gauge("epoch", "Roster version, which increases with reconfiguration and compaction");
-        let observers = gauge("observers", "Observers connected to this node");
-        let watchers = gauge("http_watchers", "Open HTTP watches");
-        let memory = gauge("memory_bytes", "Resident memory of this process (Linux only)");
+        let status = metrics::STATUS.map(|(about, _)| register(&mut registry, about));
+        let watchers = register(&mut registry, ("http_watchers", "Open HTTP watches"));
+        let memory = register(&mut registry, metrics::MEMORY);
         let (core, links) = (Core::new(&mut registry), Links::new(&mut registry, links));
         let requests = Family::default();
         registry.register("http_requests", "HTTP requests served", requests.clone());
         let seconds = Family::new_with_constructor(histogram as fn() -> Histogram);
         let help = "HTTP request latency";
         registry.register_with_unit("http_request_duration", help, Unit::Seconds, seconds.clone());
-        Self {
-            registry,
-            requests,
-            seconds,
-            series: Mutex::default(),
-            quorum,
-            cluster_size,
-            seats_up,
-            epoch,
-            observers,
-            watchers,
-            core,
-            links,
-            memory,
-        }
+        Self { registry, requests, seconds, series: Mutex::default(), status, watchers, core, links, memory }
     }
 
     /// Records a request's status and latency, labelled by route pattern rather than by path.
@@ -272,11 +182,9 @@ pub(super) async fn show(State(served): State<Served>, rights: Rights) -> Result
     rights.require(Need::Overview)?;
     let metrics = &served.metrics;
     if let Ok(status) = current(&served).await {
-        metrics.quorum.set(status.quorum.into());
-        metrics.cluster_size.set(status.cluster_size.into());
-        metrics.seats_up.set(status.up() as i64);
-        metrics.epoch.set(status.epoch.0 as i64);
-        metrics.observers.set(status.observers.into());
+        for (gauge, (_, read)) in metrics.status.iter().zip(metrics::STATUS) {
+            gauge.set(signed(read(&status)));
+        }
     }
     let counters = served.cluster.counters();
     metrics.core.set(&counters);

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use paxoskv_core::Cluster;
+use paxoskv_core::metrics::{self, About, signed};
 use paxoskv_transport_ws::Tls;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
@@ -17,29 +18,17 @@ pub(in crate::http) struct Trouble {
 
 impl Collector for Trouble {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let mut gauge = |name: &str, help: &str, value: u64| {
-            let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));
-            gauge.encode(encoder.encode_descriptor(name, help, None, gauge.metric_type())?)
+        let mut gauge = |(name, help): About, value: u64| {
+            let (gauge, help) = (ConstGauge::new(signed(value)), format!("{help}."));
+            gauge.encode(encoder.encode_descriptor(name, &help, None, gauge.metric_type())?)
         };
         let counters = self.cluster.counters();
-        gauge("disk_stalled", "1 while a write to this seat's disk hangs.", counters.is_stalled.into())?;
-        gauge(
-            "seat_quota_bytes",
-            "The largest store that this seat has room for.",
-            counters.seat_quota_bytes,
-        )?;
-        gauge(
-            "differing_keys",
-            "Keys whose decided entries differ from another seat's.",
-            counters.differing,
-        )?;
-        let help = "The largest difference between this seat's clock and that of a linked seat.";
-        gauge("clock_skew_seconds", help, counters.clock_skew.as_secs())?;
+        for (about, read) in metrics::TROUBLE {
+            gauge(about, read(&counters))?;
+        }
         if let Some(certificate) = self.tls.certificate_status() {
-            let help = "When the certificate or one of its issuers expires.";
-            gauge("certificate_expiry_timestamp_seconds", help, certificate.expiry)?;
-            let help = "0 if clients will reject the certificate, or its files cannot be reloaded.";
-            gauge("certificate_valid", help, certificate.is_valid.into())?;
+            gauge(metrics::CERTIFICATE_EXPIRY, certificate.expiry)?;
+            gauge(metrics::CERTIFICATE_VALID, certificate.is_valid.into())?;
         }
         Ok(())
     }
