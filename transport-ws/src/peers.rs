@@ -46,6 +46,12 @@ impl Peers {
                         "expected host:port, not {text:?}: multiaddrs need a native build with the feature `libp2p`"
                     ));
                 }
+                None if text.ends_with(":0") => {
+                    return Err(format!(
+                        "others cannot connect to port 0 in {text:?}: give a fixed port, or for a private node in a \
+                         test, leave out `peers` and let a cluster of one seat `listen` on port 0"
+                    ));
+                }
                 None => return Err(format!("expected host:port, such as app1:7401, not {text:?}")),
                 Some(address) if ["0.0.0.0", "::"].contains(&address.host.as_str()) => {
                     return Err(format!(
@@ -156,6 +162,7 @@ mod tests {
             ("/ip4/10.0.0.1/tcp/1", "libp2p"),
             ("a:1,A:1", "twice"),
             ("0.0.0.0:1", "listen"),
+            ("localhost:0", "port 0"),
             ("a:1/x", "host:port"),
         ] {
             assert!(parse(list).unwrap_err().contains(why), "{list}");
