@@ -7,6 +7,7 @@
 // before they are due.
 
 import { isWorkerd } from "./realms.js";
+import { onAbort } from "./waiting.js";
 
 /** Posts 1 once it runs, and then 0 each time that the time is over that was posted to it last. */
 const SCRIPT = "let t;onmessage=e=>{clearTimeout(t);t=setTimeout(()=>postMessage(0),e.data)};postMessage(1)";
@@ -50,10 +51,10 @@ class Clock {
     return new Promise((resolve) => {
       const wake = () => {
         this.clear(wake);
-        signal?.removeEventListener("abort", wake);
+        stop();
         resolve(undefined);
       };
-      signal?.addEventListener("abort", wake);
+      const stop = onAbort(signal?.aborted ? [] : [signal], wake);
       this.set(wake, signal?.aborted ? 0 : performance.now() + time);
     });
   }

@@ -2,6 +2,7 @@
 
 import { REFUSE, ignore, invalid, throwUncaught } from "./errors.js";
 import { isA, tagOf } from "./realms.js";
+import { onAbort } from "./waiting.js";
 
 /** @import { Mailbox, Message } from "../messages.js" */
 /** @typedef {{ listener: (message: Message) => unknown, stop: () => void }} Subscription */
@@ -77,12 +78,12 @@ export function subscribe(mailbox, listener, options) {
   if (signal?.aborted) return ignore;
   const loop = loops.get(mailbox) ?? new Loop(mailbox);
   const stop = () => {
-    signal?.removeEventListener("abort", stop);
+    unlisten();
     loop.subscriptions.delete(subscription);
     loop.endIfUnused();
   };
   const subscription = { listener, stop };
   loop.subscriptions.add(subscription);
-  signal?.addEventListener("abort", stop);
+  const unlisten = onAbort([signal], stop);
   return stop;
 }

@@ -1,13 +1,35 @@
 // Ways to wait that can be given up.
 
+import { throwUncaught } from "./errors.js";
+
+/** The functions that wait for each signal. They share a listener, because Node warns of a leak at more than ten. */
+const listeners = new WeakMap();
+
+function dispatch({ target }) {
+  const all = listeners.get(target);
+  listeners.delete(target);
+  for (const listener of all) {
+    try {
+      listener(target.reason);
+    } catch (error) {
+      throwUncaught(error);
+    }
+  }
+}
+
 /** Calls a function when one of these signals is aborted, with its reason. Returns the function that stops listening. */
 export function onAbort(signals, call) {
-  const given = signals.filter(Boolean);
-  const listener = ({ target }) => call(target.reason);
-  given.forEach((signal) => signal.addEventListener("abort", listener, { once: true }));
-  const aborted = given.find((signal) => signal.aborted);
+  const listener = (reason) => call(reason);
+  const stops = signals.map((signal) => {
+    if (!signal || signal.aborted) return undefined;
+    const all = listeners.get(signal) ?? new Set();
+    if (all.size === 0) signal.addEventListener("abort", dispatch, { once: true });
+    listeners.set(signal, all.add(listener));
+    return () => all.delete(listener) && all.size === 0 && signal.removeEventListener("abort", dispatch);
+  });
+  const aborted = signals.find((signal) => signal?.aborted);
   if (aborted) call(aborted.reason);
-  return () => given.forEach((signal) => signal.removeEventListener("abort", listener));
+  return () => stops.forEach((stop) => stop?.());
 }
 
 /** The outcome of a promise, or the reason of a signal that is aborted before. */

@@ -2,6 +2,7 @@
 
 import { DISPOSE } from "../common/dispose.js";
 import { sleep } from "../common/sleep.js";
+import { onAbort } from "../common/waiting.js";
 import { stream } from "./events.js";
 import { RETRY } from "./nodes.js";
 import { Reported } from "./reported.js";
@@ -81,7 +82,7 @@ export class Watch {
     const abort = () => this.#end({ error: signal?.reason });
     if (this.#nodes.hasLeft && !throws) return;
     this.#nodes.onLeave((error) => this.#end(throws ? { error } : undefined), ended);
-    signal?.addEventListener("abort", abort);
+    const unlisten = onAbort([signal], abort);
     this.#socket.use(ended);
     this.#run().catch((error) => this.#end({ error }));
     try {
@@ -97,7 +98,7 @@ export class Watch {
       }
       if (this.#failure) throw this.#failure.error;
     } finally {
-      signal?.removeEventListener("abort", abort);
+      unlisten();
       this.#end();
     }
   }
