@@ -2,6 +2,16 @@ import type { CallOptions, Cluster, LeaveOptions, Milliseconds, TimedOptions } f
 
 export * from "./types/cluster.js";
 
+/** Each is the path of a PEM file, which is reloaded when it changes, or else its contents. */
+export interface TlsOptions {
+  /** This instance's certificate, followed by any intermediate ones. Its listener then refuses plain connections. */
+  cert?: string | Uint8Array | undefined;
+  /** The certificate's private key, without a passphrase. */
+  key?: string | Uint8Array | undefined;
+  /** The certificates to trust besides the runtime's. Default: those in `cert`. */
+  ca?: string | Uint8Array | undefined;
+}
+
 /** For `join`. Every instance gets the same options. */
 export interface InstanceOptions extends CallOptions {
   /**
@@ -14,6 +24,8 @@ export interface InstanceOptions extends CallOptions {
   peers: string | readonly string[];
   /** Authenticates and encrypts the links. Required for any address but loopback; use at least 16 random bytes. */
   secret?: string | Uint8Array | undefined;
+  /** Makes `host:port` in `peers` mean `wss://host:port`. It does not replace the `secret`. */
+  tls?: TlsOptions | undefined;
   /** A parent directory, which one machine's instances can share. Default: `$XDG_DATA_HOME/paxoskv/CLUSTER`. */
   data?: string | undefined;
   /** Keeps the data in memory only. It is lost if most instances stop together. */

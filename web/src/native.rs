@@ -43,6 +43,8 @@ impl Nodes {
             if cfg!(feature = "node") { (true, false) } else { (has_sockets, is_seated) };
         let sockets =
             has_sockets.then(|| WebSockets::new(secret.clone(), clock.clone()).max_frame(settings.max_frame));
+        #[cfg(feature = "node")]
+        let sockets = sockets.map(|sockets| sockets.with_dialler(setup.get("dialler")));
         Ok(Self {
             sockets: sockets.map(|sockets| if is_seated { sockets.wait_at_relays() } else { sockets }),
             #[cfg(feature = "libp2p")]

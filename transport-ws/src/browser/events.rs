@@ -33,7 +33,11 @@ impl<C: Timer> WebSockets<C> {
             Target::Came(_) => return,
         };
         self.last_socket += 1;
-        let socket = match Socket::dial(&url, self.last_socket, &self.inbox) {
+        #[cfg(feature = "listen")]
+        let opened = self.remote.open(&url, self.last_socket);
+        #[cfg(not(feature = "listen"))]
+        let opened = Socket::dial(&url, self.last_socket, &self.inbox);
+        let socket = match opened {
             Ok(socket) => socket,
             // A permanent error: for example, an HTTPS page may not connect without TLS.
             Err(Forbidden(reason)) => return self.unreachable(target, Failure::Refused(reason)),

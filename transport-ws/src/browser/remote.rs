@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use paxoskv_core::{Timer, Transport};
-use paxoskv_links::socket::{Inbox, Socket};
+use paxoskv_links::socket::{Forbidden, Inbox, Socket};
 use wasm_bindgen::prelude::*;
 
 use super::WebSockets;
@@ -16,6 +16,12 @@ extern "C" {
 
     #[wasm_bindgen(method, js_name = markAuthenticated)]
     fn mark_authenticated(this: &HostSocket);
+
+    /// Opens the sockets of one instance, with its TLS settings.
+    type Dialler;
+
+    #[wasm_bindgen(method, catch)]
+    fn dial(this: &Dialler, url: &str) -> Result<JsValue, JsValue>;
 }
 
 /// Lets the host lift its limits for strangers.
@@ -37,6 +43,7 @@ struct Shared {
     count: u64,
     to_dial: Vec<String>,
     own: Vec<String>,
+    dialler: Option<Dialler>,
 }
 
 impl Remote {
@@ -64,6 +71,14 @@ impl Remote {
         self.shared.borrow_mut().own = addresses;
     }
 
+    pub(super) fn open(&self, url: &str, number: u64) -> Result<Socket, Forbidden> {
+        let Some(dialler) = &self.shared.borrow().dialler else {
+            return Socket::dial(url, number, &self.inbox);
+        };
+        let socket = dialler.dial(url).map_err(|why| Forbidden(why.as_string().unwrap_or_default()))?;
+        Ok(Socket::new(socket.unchecked_into(), number, &self.inbox))
+    }
+
     pub(super) fn addresses(&self) -> Vec<String> {
         self.shared.borrow().own.clone()
     }
@@ -74,6 +89,14 @@ impl<C: Timer + Clone + 'static> WebSockets<C> {
     #[doc(hidden)]
     pub fn remote(&self) -> Remote {
         self.remote.clone()
+    }
+
+    /// Opens sockets with `dialler.dial(url)`, which throws a string if it cannot. This is not a stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_dialler(self, dialler: JsValue) -> Self {
+        self.remote.shared.borrow_mut().dialler = dialler.is_object().then(|| dialler.unchecked_into());
+        self
     }
 
     pub(super) fn serve_remote(&mut self) {

@@ -18,6 +18,8 @@ const LOOKUP_TIMEOUT = 3000;
 /** Where IPv6 is available, its wildcard also accepts IPv4. */
 const WILDCARD = ["::", "0.0.0.0"];
 
+const EXHAUSTED = "there is no free file descriptor: raise the open-file limit";
+
 /** @type {(name: string) => Promise<string[]>} */
 function lookupOrNone(name) {
   const finding = (/** @type {AbortSignal} */ late) => unlessAborted(lookup(name), late);
@@ -38,13 +40,15 @@ export async function bindGiven(server, address, hasSecret) {
   if (!hasSecret && !ips.every(isLoopback)) throw needsSecret(address);
   const result = await bindFirst(server, ips, Number(port));
   if (result === "in use") throw invalid(`options.listen: ${address} is in use: stop that process, or omit \`listen\``);
+  if (result === "exhausted") throw invalid(`options.listen: cannot listen on ${address}: ${EXHAUSTED}`);
   if (result === "elsewhere") throw invalid(`options.listen: ${address} is not an address of this machine`);
 }
 
 /** @type {(server: Server, host: string) => Promise<void>} Binds any free port of a loopback address. */
 export async function bindPrivate(server, host) {
   const result = await bindFirst(server, host === "localhost" ? ["127.0.0.1", "::1"] : [host], 0);
-  if (result !== "bound") throw invalid(`options.peers: cannot listen on any port of ${host}`);
+  const why = result === "exhausted" ? EXHAUSTED : "it has no free port, or is not an address of this machine";
+  if (result !== "bound") throw invalid(`options.peers: cannot listen on ${host}: ${why}`);
 }
 
 /** @type {(server: Server, peers: Peers, hasSecret: boolean) => Promise<boolean>} Returns whether one was free. */
@@ -63,6 +67,8 @@ export async function bindListed(server, { isName, listed }, hasSecret) {
   for (const { ips, port } of candidates) {
     const result = await bindFirst(server, ips, port);
     if (result === "bound") return true;
+    // The instance tries again later.
+    if (result === "exhausted") return false;
     isListed ||= result === "in use";
   }
   // A name may list this instance only later, or with both an IPv4 and an IPv6 address.
@@ -75,7 +81,7 @@ export async function bindListed(server, { isName, listed }, hasSecret) {
 /**
  * The addresses are those of one peer, so if one is in use, another process is that peer.
  *
- * @type {(server: Server, ips: string[], port: number) => Promise<"bound" | "in use" | "elsewhere">}
+ * @type {(server: Server, ips: string[], port: number) => Promise<"bound" | "in use" | "elsewhere" | "exhausted">}
  */
 async function bindFirst(server, ips, port) {
   for (const ip of ips) {
@@ -85,6 +91,7 @@ async function bindFirst(server, ips, port) {
     } catch (error) {
       const { code } = /** @type {NodeJS.ErrnoException} */ (error);
       if (code === "EADDRINUSE") return "in use";
+      if (code === "EMFILE" || code === "ENFILE") return "exhausted";
       if (code === "EACCES") throw invalid(`cannot listen on ${authority(ip, port)}: ${messageOf(error)}`);
     }
   }

@@ -12,8 +12,10 @@ import { Instance } from "./glue.js";
 import { lookup } from "./lookup.js";
 import { privateHost } from "./private.js";
 import { Server } from "./server.js";
+import { defaultToTls } from "./tls/tls.js";
 
 /** @import { Tab } from "../member/tab.js" */
+/** @import { Tls } from "./tls/tls.js" */
 /** @typedef {import("../node.js").InstanceOptions & { peers: string[], clusterSize: number }} Options */
 
 /** The default of the core's `max_frame`, and what encryption may add to a frame, in bytes. */
@@ -21,6 +23,9 @@ const [FRAME, OVERHEAD] = [4 << 20, 64 << 10];
 
 /** How often the node is checked for being a copy, in milliseconds. It may stay up for long to notify the seats. */
 const COPY_INTERVAL = 1000;
+
+/** How often the TLS files are read, in milliseconds. */
+const TLS_INTERVAL = 1000;
 
 /** For `/readyz`, between the loss of a quorum and the core's report of the cause. */
 const QUORUM = "a quorum: start the missing instances";
@@ -55,6 +60,7 @@ export class Host {
   /** @type {Instance | undefined} */
   #made;
   #server;
+  #tls;
   /** @type {Tab | undefined} */
   #tab;
   /** @type {import("./data.js").Data | undefined} Its directory, or the memory that stands for one. */
@@ -69,8 +75,10 @@ export class Host {
   /**
    * @param {any} plan
    * @param {Options} options
+   * @param {Tls | undefined} tls
    */
-  constructor(plan, options) {
+  constructor(plan, options, tls) {
+    this.#tls = tls;
     this.#plan = plan;
     this.#options = options;
     this.#peers = options.peers.flatMap((text) => text.split(/[\s,]/)).filter(Boolean);
@@ -78,10 +86,10 @@ export class Host {
     const routes = {
       upgrade: (/** @type {string} */ path) => this.#upgrade(path),
       get: (/** @type {string} */ path) => this.#probe(path),
-      moved: () => this.nodes.forEach((node) => coreOf(node).advertise(this.#server.announced)),
+      moved: () => this.#advertise(),
     };
     const { maxKey = 0, maxValue = 0 } = plan.setup;
-    this.#server = new Server(routes, Math.max(FRAME, maxKey + maxValue) + OVERHEAD);
+    this.#server = new Server(routes, Math.max(FRAME, maxKey + maxValue) + OVERHEAD, tls);
   }
 
   /** It is made on first use, because a private instance has to listen before it knows its peer. */
@@ -89,7 +97,8 @@ export class Host {
     const { clusterSize, elastic, noBootstrap } = this.#options;
     try {
       const setup = { ...this.#plan.setup, elastic, noBootstrap };
-      return (this.#made ??= new Instance(this.#peers, clusterSize, setup, clock));
+      const peers = this.#tls ? this.#peers.map(defaultToTls) : this.#peers;
+      return (this.#made ??= new Instance(peers, clusterSize, setup, clock));
     } catch (thrown) {
       throw toError(thrown);
     }
@@ -116,9 +125,11 @@ export class Host {
     const [{ listen }, hasSecret] = [this.#options, Boolean(this.#plan.setup.secret)];
     if (this.#privateHost) {
       await bindPrivate(this.#server, this.#privateHost);
-      this.#peers = this.#server.announced;
+      this.#peers = [this.#server.address];
     }
-    const peers = decode(this.#instance.peers());
+    const peers = /** @type {import("./binding.js").Peers} */ (decode(this.#instance.peers()));
+    this.#server.listed = peers.listed;
+    if (this.#tls) this.#tls.sharedName = peers.isName ? peers.listed[0]?.host : this.#privateHost;
     if (listen !== undefined) await bindGiven(this.#server, listen, hasSecret);
     return Boolean(this.address) || bindListed(this.#server, peers, hasSecret);
   }
@@ -133,6 +144,7 @@ export class Host {
   async hold() {
     const tab = /** @type {Tab} */ (this.#tab);
     const watch = setInterval(() => this.#markIfCopied(), COPY_INTERVAL);
+    const renewal = this.#tls && setInterval(() => this.#checkTls(), TLS_INTERVAL);
     try {
       const entropy = crypto.getRandomValues(new Uint8Array(32));
       await settle(() => this.#instance.run(this, coreOf(tab.node).handle(), entropy));
@@ -142,6 +154,7 @@ export class Host {
       tab.leave(this.#failure ?? error);
     } finally {
       clearInterval(watch);
+      clearInterval(renewal);
       await this.close();
     }
     // Unless a call is waiting, the application would not learn that its instance has failed.
@@ -189,7 +202,19 @@ export class Host {
   /** As in a native instance, they are those of the node with the store, or else of the node for calls. */
   metrics() {
     const node = this.nodes.find(({ hasEnded }) => !hasEnded) ?? /** @type {Tab} */ (this.#tab).node;
-    return coreOf(node).metrics(residentMemory(), undefined, true);
+    const { expiry, isValid = true } = this.#tls?.status ?? {};
+    return coreOf(node).metrics(residentMemory(), expiry, isValid);
+  }
+
+  #advertise() {
+    const { announced } = this.#server;
+    this.nodes.forEach((node) => coreOf(node).advertise(announced));
+  }
+
+  #checkTls() {
+    this.#tls?.reload();
+    this.#advertise();
+    this.#tls?.newWarnings().forEach((warning) => this.warn(warning));
   }
 
   async #markIfCopied() {

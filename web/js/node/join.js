@@ -6,6 +6,7 @@ import { clock } from "../common/clock.js";
 import { withDefaultTimeout } from "../common/default_timeout.js";
 import { PaxosError, invalid } from "../common/errors.js";
 import { read, text } from "../common/options.js";
+import { tagOf } from "../common/realms.js";
 import { unlessAborted } from "../common/waiting.js";
 import { Cluster, tabOf } from "../member/cluster.js";
 import { SIZE, makePlan } from "../member/plan.js";
@@ -16,10 +17,12 @@ import { Host } from "./host.js";
 import { loadWasm } from "./load.js";
 import { recover } from "./recovery.js";
 import { leaveOnSignal } from "./signals.js";
+import { diallerFor } from "./socket.js";
+import { Tls } from "./tls/tls.js";
 
 const OPTIONS =
   "peers secret data memory listen clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
-  "maxValue quota elastic noBootstrap restoreFrom throwOnLeave leaveOnSignal defaultTimeout timeout signal";
+  "maxValue quota tls elastic noBootstrap restoreFrom throwOnLeave leaveOnSignal defaultTimeout timeout signal";
 
 /** In bytes. The store is held in memory, and is read whole at each start. */
 const MAX_DEFAULT_QUOTA = 64 << 20;
@@ -46,6 +49,10 @@ const KINDS = {
   listen: {
     expected: "host:port, such as 0.0.0.0:7401",
     read: (/** @type {unknown} */ address) => (isText(address) ? address : undefined),
+  },
+  tls: {
+    expected: "an object such as { cert, key, ca }, with the paths of PEM files",
+    read: (/** @type {unknown} */ tls) => (tagOf(tls) === "Object" ? tls : undefined),
   },
   restoreFrom: {
     expected: "the path of a backup file",
@@ -110,7 +117,9 @@ export async function join(name, given) {
     const signals = [options.signal, timeout];
     await unlessAborted(loadWasm(), ...signals);
     const plan = planFor(name, options);
-    const host = new Host(plan, options);
+    const tls = options.tls && new Tls(options.tls);
+    if (tls) plan.setup.dialler = diallerFor(tls);
+    const host = new Host(plan, options, tls);
     try {
       await host.prepare();
       signals.forEach((signal) => signal?.throwIfAborted());

@@ -12,7 +12,8 @@ const USAGE = 'port 0 gives a private instance, as in { peers: ["localhost:0"], 
 /**
  * Returns the host of a private instance, or `undefined` if no peer has port 0.
  *
- * @type {(peers: string[], options: { memory?: boolean | undefined, listen?: string | undefined }) => string | undefined}
+ * @param {string[]} peers
+ * @param {import("../node.js").InstanceOptions} options
  */
 export function privateHost(peers, { memory, listen }) {
   const [, bracketed, plain] = peers.map((peer) => PORT_ZERO.exec(peer)).find(Boolean) ?? [];

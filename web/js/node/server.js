@@ -1,9 +1,11 @@
 // An instance's listener: links, reports and health checks on one port.
 //
 // A connection belongs to a stranger until its link is authenticated. Strangers are limited in number, time and bytes.
+// With TLS, they count from before the handshake.
 
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { createServer as createTcpServer, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 
 import { WebSocketServer } from "ws";
@@ -13,6 +15,7 @@ import { MAX_STRANGER_BYTES, Socket } from "./socket.js";
 
 /** @import { IncomingMessage, ServerResponse } from "node:http" */
 /** @import { Socket as Connection } from "node:net" */
+/** @import { Address, Tls } from "./tls/tls.js" */
 
 const MAX_STRANGERS = 64;
 
@@ -27,6 +30,12 @@ const MAX_LINKS = 1088;
 
 /** The number of local addresses that a wildcard listener announces. */
 const MAX_ANNOUNCED = 16;
+
+/** The kernel's queue of connections that are not accepted yet. */
+const BACKLOG = 1024;
+
+/** In milliseconds. */
+const REVIVAL_INTERVAL = 1000;
 
 /**
  * @typedef {object} Routes
@@ -61,14 +70,33 @@ function ownIps(family) {
   }
 }
 
-export class Server {
-  /** @type {string[]} The listener's addresses. It adds those at which peers reach it. */
-  announced = [];
-  address = "";
+/**
+ * After an `accept` has failed for lack of file descriptors, Deno silently accepts nothing more. Listening again on the
+ * same socket revives it. Closing it instead would let another instance take the port.
+ *
+ * @param {object} listener
+ */
+function revive(listener) {
+  /** @type {{ _handle?: { listen?(backlog: number): number } }} */ (listener)._handle?.listen?.(BACKLOG);
+}
 
+export class Server {
+  address = "";
+  /** @type {Address[]} The configured peers. A certificate may cover their names instead of an IP address. */
+  listed = [];
+
+  /** @type {Address[]} The listener's addresses. It adds those at which peers reach it. */
+  #own = [];
   #routes;
+  #tls;
   #http = createServer({ maxHeaderSize: 8192 });
+  /** @type {import("node:net").Server} With a certificate, it passes connections to `#http` after their handshake. */
+  #listener;
+  /** @type {WeakMap<Connection, Connection>} The connection under each TLS socket. */
+  #carriers = new WeakMap();
   #upgrades;
+  /** @type {ReturnType<typeof setInterval> | undefined} */
+  #revival;
   /** @type {Map<Connection, ReturnType<typeof setTimeout>>} In the order of their arrival. */
   #strangers = new Map();
   /** @type {Set<Connection>} */
@@ -77,13 +105,16 @@ export class Server {
   /**
    * @param {Routes} routes
    * @param {number} maxPayload The longest message, in bytes.
+   * @param {Tls | undefined} tls
    */
-  constructor(routes, maxPayload) {
+  constructor(routes, maxPayload, tls) {
     this.#routes = routes;
+    this.#tls = tls;
+    this.#listener = tls?.acceptor ? createTcpServer({ noDelay: true }) : this.#http;
     this.#upgrades = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload });
     // A failed `accept`, as without file descriptors, must not end the application.
-    this.#http.on("error", ignore);
-    this.#http.on("connection", (connection) => this.#admit(connection));
+    this.#listener.on("error", ignore);
+    this.#listener.on("connection", (connection) => this.#admit(connection));
     this.#http.on("request", (request, response) => this.#respond(request, response));
     this.#http.on("upgrade", (request, connection, head) => {
       this.#upgrade(request, /** @type {Connection} */ (connection), head);
@@ -92,19 +123,30 @@ export class Server {
 
   /** @type {(host: string, port: number) => Promise<void>} Rejects with the system's error. */
   async listen(host, port) {
-    const listening = once(this.#http, "listening");
+    const listening = once(this.#listener, "listening");
     // Otherwise `node:cluster` and pm2 would share one port among all processes.
-    this.#http.listen({ host, port, exclusive: true, backlog: 1024 });
+    this.#listener.listen({ host, port, exclusive: true, backlog: BACKLOG });
     await listening;
-    const bound = /** @type {import("node:net").AddressInfo} */ (this.#http.address());
+    if (process.versions.deno) this.#revival = setInterval(revive, REVIVAL_INTERVAL, this.#listener);
+    const bound = /** @type {import("node:net").AddressInfo} */ (this.#listener.address());
     this.address = authority(bound.address, bound.port);
     const ips = ["0.0.0.0", "::"].includes(bound.address) ? ownIps(bound.family) : [bound.address];
-    this.announced = ips.slice(0, MAX_ANNOUNCED).map((ip) => authority(ip, bound.port));
+    this.#own = ips.slice(0, MAX_ANNOUNCED).map((ip) => ({ host: ip, port: bound.port }));
+  }
+
+  /** The addresses for peers to dial. */
+  get announced() {
+    if (!this.#tls?.acceptor) return this.#own.map(({ host, port }) => authority(host, port));
+    const mayBeOwn = (/** @type {Address} */ at) =>
+      this.#own.includes(at) || (!isIP(at.host) && at.port === this.#own[0]?.port);
+    const chosen = this.#tls.choose([...this.#own, ...this.listed]).filter(mayBeOwn);
+    return chosen.slice(0, MAX_ANNOUNCED).map(({ host, port }) => `wss://${authority(host, port)}`);
   }
 
   /** Resolves once the port is free. */
   async close() {
-    const closed = new Promise((resolve) => this.#http.close(resolve));
+    clearInterval(this.#revival);
+    const closed = new Promise((resolve) => this.#listener.close(resolve));
     for (const connection of [...this.#strangers.keys(), ...this.#links]) this.#drop(connection);
     await closed;
   }
@@ -115,6 +157,11 @@ export class Server {
     if (evicted) this.#drop(evicted);
     this.#strangers.set(connection, setTimeout(() => this.#drop(connection), STRANGER_TIMEOUT));
     connection.on("error", ignore).on("close", () => this.#forget(connection));
+    this.#tls?.acceptor?.accept(connection, (secure) => {
+      this.#carriers.set(secure, connection);
+      connection.once("close", () => secure.destroy());
+      this.#http.emit("connection", secure.once("close", () => this.#drop(connection)));
+    });
   }
 
   /** @param {Connection} connection */
@@ -149,13 +196,14 @@ export class Server {
     if (!take) return refuse("503 Service Unavailable", "this instance has no node at this path now");
     this.#upgrades.handleUpgrade(request, connection, head, (inner) => {
       const socket = new Socket(inner);
+      const carrier = this.#carriers.get(connection) ?? connection;
       let bytes = 0;
       const count = (/** @type {Buffer} */ chunk) => {
-        if ((bytes += chunk.length) > MAX_STRANGER_BYTES) this.#drop(connection);
+        if ((bytes += chunk.length) > MAX_STRANGER_BYTES) this.#drop(carrier);
       };
       connection.on("data", count);
-      inner.once("close", () => this.#forget(connection));
-      socket.onauthenticated = () => this.#trust(connection.off("data", count));
+      inner.once("close", () => this.#forget(carrier));
+      socket.onauthenticated = () => (connection.off("data", count), this.#trust(carrier));
       take(socket);
     });
   }
@@ -167,10 +215,9 @@ export class Server {
     this.#forget(connection);
     this.#links.add(connection);
     const ip = localAddress.replace(/^::ffff:/, "");
-    const address = authority(ip, localPort);
-    if (this.announced.includes(address) || isLinkLocal(ip)) return;
-    const all = isLoopback(ip) ? [...this.announced, address] : [address, ...this.announced];
-    this.announced = all.slice(0, MAX_ANNOUNCED);
+    if (this.#own.some(({ host }) => host === ip) || isLinkLocal(ip)) return;
+    const address = { host: ip, port: localPort };
+    this.#own = (isLoopback(ip) ? [...this.#own, address] : [address, ...this.#own]).slice(0, MAX_ANNOUNCED);
     // This runs on the WebAssembly's stack.
     queueMicrotask(() => this.#routes.moved());
   }

@@ -4,6 +4,7 @@ import { WebSocket } from "ws";
 
 import { messageOf } from "../common/errors.js";
 import { lookupToConnect } from "./lookup.js";
+import { explain } from "./tls/reasons.js";
 
 /** The close code of a connection that has ended without a close frame. */
 const ABNORMAL = 1006;
@@ -76,7 +77,8 @@ export class Socket {
 
 /** A name with several addresses fails with an error for each, and no message of its own. */
 function describe(/** @type {Error} */ error) {
-  return messageOf(error instanceof AggregateError ? error.errors[0] : error);
+  const first = /** @type {Error} */ (error instanceof AggregateError ? error.errors[0] : error);
+  return explain(first) ?? messageOf(first);
 }
 
 /** The largest `maxValue`, with its key and the overhead of encryption, is below this many bytes. */
@@ -86,8 +88,24 @@ const MAX_PAYLOAD = 65 << 20;
  * Like `new WebSocket`. The generated bindings call it under that name, with `new`.
  *
  * @param {string} url
+ * @param {import("node:tls").ConnectionOptions} [tls]
  */
-export function dial(url) {
+export function dial(url, tls) {
   const options = { perMessageDeflate: false, maxPayload: MAX_PAYLOAD, lookup: lookupToConnect };
-  return new Socket(new WebSocket(url, options));
+  return new Socket(new WebSocket(url, /** @type {object} */ ({ ...options, ...tls })));
 }
+
+/**
+ * For `transport-ws/src/browser/remote.rs`, so that each instance dials with its own TLS settings.
+ *
+ * @param {import("./tls/tls.js").Tls} tls
+ */
+export const diallerFor = (tls) => ({
+  dial(/** @type {string} */ url) {
+    try {
+      return dial(url, url.startsWith("wss:") ? tls.connectOptions : undefined);
+    } catch (error) {
+      throw messageOf(error);
+    }
+  },
+});

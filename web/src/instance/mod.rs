@@ -4,12 +4,14 @@
 //! |---|---|
 //! | `io` | The JavaScript object that does the I/O |
 //! | `host` | The store and the nodes |
+//! | `metrics` | The metrics |
 //! | `network` | Finding peers, and sending them requests |
 //! | `recovery` | Recovering from a lost quorum |
 // The other side is `js/node/host.js`.
 
 mod host;
 mod io;
+mod metrics;
 mod network;
 mod recovery;
 
@@ -74,6 +76,7 @@ pub struct Instance {
     plan: Plan,
     secret: Option<Secret>,
     clock: Clock,
+    dialler: JsValue,
     responder: Responder,
     /// The transport for its report and its peers' requests, until it runs.
     reports: Option<WebSockets<Clock>>,
@@ -82,7 +85,8 @@ pub struct Instance {
 
 #[wasm_bindgen]
 impl Instance {
-    /// `setup` has `secret`, `autoReplace`, `elastic` and `noBootstrap`, and `size` is the wanted number of seats.
+    /// `setup` has `secret`, `dialler`, `autoReplace`, `elastic` and `noBootstrap`. `size` is the wanted number of
+    /// seats.
     #[wasm_bindgen(constructor)]
     pub fn new(
         peers: Vec<String>,
@@ -103,7 +107,8 @@ impl Instance {
         let secret = secret(&setup);
         let reports = WebSockets::new(secret.clone(), clock.clone());
         let (responder, remote) = (Responder::default(), reports.remote());
-        Ok(Self { peers, plan, secret, clock, responder, remote, reports: Some(reports) })
+        let dialler = setup.get("dialler");
+        Ok(Self { peers, plan, secret, clock, dialler, responder, remote, reports: Some(reports) })
     }
 
     /// Returns the CBOR of `{ isName, listed: { host, port }[] }`.
@@ -127,7 +132,13 @@ impl Instance {
         let (io, responder, clock) = (Rc::new(io), self.responder.clone(), self.clock.clone());
         let (peers, secret, plan) = (self.peers.clone(), self.secret.clone(), self.plan.clone());
         let client = Running { handle: client, io: Rc::clone(&io) };
-        let network = Network { io: Rc::clone(&io), peers, secret, clock: clock.clone() };
+        let network = Network {
+            io: Rc::clone(&io),
+            peers,
+            secret,
+            clock: clock.clone(),
+            dialler: self.dialler.clone(),
+        };
         Ok(Call::new(async move {
             let serving = responder.serve(reports, clock.clone());
             let running =

@@ -19,6 +19,7 @@ pub(super) struct Network {
     pub(super) peers: Peers,
     pub(super) secret: Option<Secret>,
     pub(super) clock: Clock,
+    pub(super) dialler: JsValue,
 }
 
 impl instance::Network for Network {
@@ -30,7 +31,8 @@ impl instance::Network for Network {
 
     /// JavaScript completes the closing handshake after the transport is dropped, also if this is cancelled.
     async fn ask(&self, address: &str, mut request: Option<Vec<u8>>) -> Result<Vec<u8>, String> {
-        let mut transport = WebSockets::new(self.secret.clone(), self.clock.clone());
+        let mut transport =
+            WebSockets::new(self.secret.clone(), self.clock.clone()).with_dialler(self.dialler.clone());
         transport.dial(&[report_address(address)?.url()]);
         loop {
             match poll_fn(|cx| transport.poll_event(cx)).await {
