@@ -15,7 +15,7 @@ import { messageOf } from "../../common/errors.js";
 import { toError } from "../../member/calls.js";
 import { DIRECTORY_MODE, FILE_MODE } from "../../storage/private_files.js";
 import { exists, fs, makeDirectory, syncNames } from "../disk/fs.js";
-import * as wasm from "../glue.js";
+import { adoptStore, readRecord } from "../glue.js";
 import { readRestored } from "./native_store.js";
 
 /** @typedef {{ entries: Uint8Array[], record: Uint8Array }} Restored */
@@ -86,9 +86,9 @@ async function segmentsIn(source) {
 /** @type {(segments: string[], own: Uint8Array) => Promise<Restored | undefined>} */
 async function load(segments, own) {
   const entries = await readRestored(segments);
-  const record = entries && wasm.adoptStore(own, entries);
+  const record = entries && adoptStore(own, entries);
   if (!entries || !record) return undefined;
-  const [wanted, found] = [own, record].map((bytes) => JSON.stringify(decode(wasm.readRecord(bytes)).cluster));
+  const [wanted, found] = [own, record].map((bytes) => JSON.stringify(decode(readRecord(bytes)).cluster));
   if (found === wanted) return { entries, record };
   throw new Error(`it belongs to cluster ${found}: join that, or run \`paxoskv restore --cluster ${wanted}\``);
 }

@@ -29,8 +29,8 @@ export async function readRestored(segments) {
     for (const body of bodiesOf(Buffer.from(buffer, byteOffset, length), path)) {
       if (body.readBigUInt64LE() !== BigInt(entries.length)) throw new Error(`a batch before ${path} is missing`);
       const entry = body.subarray(8);
-      const keys = hasMeta ? undefined : convert(entry);
-      if (!keys) return undefined;
+      const keys = convert(entry);
+      if (hasMeta || !keys) return undefined;
       hasMeta = keys.some((key) => key.equals(META));
       entries.push(new Uint8Array(entry));
     }

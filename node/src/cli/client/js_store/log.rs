@@ -1,7 +1,6 @@
 //! The two formats of a JavaScript store's log file.
-//!
-//! `web/js/storage/log_file.js` and `log_file_v1.js` describe them, and how a torn last write differs from damage. This
-//! module must draw the same line.
+// `web/js/storage/log_file.js` and `log_file_v1.js` describe them, and how a torn last write differs from damage. This
+// module must draw the same line.
 
 use sha2::{Digest, Sha256};
 
