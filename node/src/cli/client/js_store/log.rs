@@ -12,7 +12,7 @@ const SUM: usize = 8;
 /// The length of what precedes a body, in both formats.
 const HEAD: usize = 8 + SUM;
 
-/// Returns the bodies of a log, without a torn last one. The error completes a sentence that starts with the file's name.
+/// Returns the bodies of a log, without a torn last one. The error text follows the file's name.
 pub(super) fn parse(bytes: &[u8]) -> Result<Vec<Vec<u8>>, String> {
     if bytes.starts_with(MAGIC) { Log::open(bytes)?.bodies() } else { FirstLog(bytes).bodies() }
 }
