@@ -24,6 +24,7 @@ const [PARTIAL_STORE, NEXT_STORE] = ["next.part", "next"];
 const FAILED = "failed";
 /** What `paxoskv restore` leaves in its directory if it fails. */
 const UNFINISHED = "restore.unfinished";
+const RESTORE_AGAIN = "if it was restored, stop all instances, and restore into `1` within a new `data` directory";
 const NATIVE_STORE = /^store(-\d+-\d+\.\w+|\.redb)$/;
 
 /** The same as that of native nodes. */
@@ -156,11 +157,12 @@ export class Directory {
     const [native, ...others] = isEmpty || !stored ? await withNativeData(places, cluster) : [];
     const record = stored ?? firstRecord(cluster, Boolean(native));
     if (!stored) await this.save(record);
-    const adopted = isEmpty && native && others.length === 0 && (await adopt(this, record, native));
+    const { adopted, why } = isEmpty && native && others.length === 0 ? await adopt(this, record, native) : {};
     if (adopted) return adopted;
-    if (stored || !native) await warnOfNativeStores(parent);
+    if (stored || !native) await warnOfNativeStores(parent, why);
     else if (!(await isClaimed(native))) {
-      console.warn(`paxoskv: ${native} has the data of a native node, so this instance only joins its cluster`);
+      const joins = `${native} has the data of a native node, so this instance only joins its cluster`;
+      console.warn(`paxoskv: ${joins}${why ? `; it cannot adopt that store: ${why}` : ""}`);
     }
     return record;
   }
@@ -285,15 +287,16 @@ async function hasNativeStore(directory) {
   return names.some((name) => NATIVE_STORE.test(name)) && !(await isAdopted(directory));
 }
 
-/** Names the stores that no instance has adopted, as after `paxoskv restore`. Their cluster's name is unknown here. */
-async function warnOfNativeStores(/** @type {string} */ parent) {
+/**
+ * Names the stores that no instance has adopted, as after `paxoskv restore`. Their cluster's name is unknown here.
+ *
+ * @type {(parent: string, why?: string) => Promise<void>}
+ */
+async function warnOfNativeStores(parent, why = RESTORE_AGAIN) {
   const own = await numbered(parent, /^node-\d+$/);
   for (const place of [parent, ...(await numbered(parent, /^\d+$/)), ...own]) {
     if (!(await hasNativeStore(place).catch(ignore))) continue;
     if (!own.includes(place) && ((await exists(join(place, RECORD))) || (await isClaimed(place)))) continue;
-    console.warn(
-      `paxoskv: ${place} has the store of a native node, which this instance does not use: if it was restored, stop ` +
-        "all instances, and restore into `1` within a new `data` directory",
-    );
+    console.warn(`paxoskv: ${place} has the store of a native node, which this instance does not use: ${why}`);
   }
 }

@@ -185,7 +185,7 @@ test("a restored store that is damaged, unfinished or not alone is not adopted",
 
   const segment = `${damaged.data}/1/store-000001-000001.log`;
   fs.writeFileSync(segment, fs.readFileSync(segment).fill(7, 600, 608));
-  await refuses(damaged, "bar", /cannot adopt the store .* is damaged/);
+  await refuses(damaged, "bar", /cannot adopt that store: .* is damaged/);
 
   await cli("restore", BACKUP, "--data", `${twice.data}/2`);
   await refuses(twice, "bar", new RegExp(`${twice.data}/1 has the data of a native node`));

@@ -38,21 +38,20 @@ export const isClaimed = (source) => fs.readdir(join(source, CLAIM)).then(() => 
  * @param {Target} target
  * @param {Uint8Array} record The target's record.
  * @param {string} source A directory with a native store.
- * @returns {Promise<Uint8Array | undefined>} Its new record, if the store was restored and is now the target's.
+ * @returns {Promise<{ adopted?: Uint8Array, why?: string }>} Its new record, or why a store could not be loaded.
  */
 export async function adopt(target, record, source) {
   const segments = await segmentsIn(source);
-  if (!segments || (await exists(join(source, CLAIM)))) return undefined;
-  const restored = await load(segments, record).catch((error) => {
-    console.warn(`paxoskv: cannot adopt the store in ${source}: ${messageOf(toError(error))}`);
-  });
-  if (!restored) return undefined;
+  if (!segments || (await exists(join(source, CLAIM)))) return {};
+  const restored = await load(segments, record).catch((error) => messageOf(toError(error)));
+  if (typeof restored === "string") return { why: restored };
+  if (!restored) return {};
   const token = randomBytes(16).toString("hex");
   await touch(target.path, ADOPTING + token);
   const isOwn = await claim(source, token, segments);
   if (isOwn) await complete(target, source, restored);
   await forget(target, token);
-  return isOwn ? restored.record : undefined;
+  return isOwn ? { adopted: restored.record } : {};
 }
 
 /**
