@@ -1,7 +1,6 @@
 // The options of `join`, and the life of an instance.
 
 import assert from "node:assert/strict";
-import dns from "node:dns/promises";
 import { cp, mkdir, readdir, writeFile } from "node:fs/promises";
 import { test } from "node:test";
 
@@ -130,14 +129,6 @@ test("unlisted instances on a wildcard address link to each other as seats", LIM
   await ready([...listed, ...spares]);
   for (const cluster of listed) await cluster.leave();
   assert.equal((await spares[0].put("key", 1)).value, 1);
-});
-
-test("a resolver that hangs gets one lookup per name", LIMIT, async (t) => {
-  const { mock } = t.mock.method(dns, "lookup", () => new Promise(() => {}));
-  const warned = new Promise((resolve) => t.mock.method(console, "warn", resolve));
-  await start(t, { ...(await settings()), peers: ["a.invalid:1", "b.invalid:1", "c.invalid:1"] });
-  await warned;
-  assert.equal(mock.callCount(), 3);
 });
 
 test("a long path can be locked", LIMIT, async (t) => {

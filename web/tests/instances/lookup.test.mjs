@@ -1,0 +1,37 @@
+// Names resolve as they do for the system, whether Node's thread pool is full or a DNS server hangs.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { test } from "node:test";
+
+import { RUNTIMES, run, settings } from "./support.mjs";
+
+const UNSHARE = ["--map-root-user", "--net", "--mount"];
+const FILES = ["hosts", "nsswitch.conf", "resolv.conf"];
+
+const skip = spawnSync("unshare", [...UNSHARE, "true"]).status !== 0 && "needs Linux namespaces";
+
+/** Runs a scenario of `names.mjs` with only a loopback interface, and with its own copies of `FILES`. */
+async function play(t, scenario, runtime) {
+  const { data } = await settings();
+  FILES.forEach((file) => writeFileSync(`${data}/${file}`, ""));
+  const mounts = FILES.map((file) => `mount --bind "$0/${file}" /etc/${file}`).join(" && ");
+  const setup = `PATH=$PATH:/usr/sbin:/sbin && ip link set lo up && ${mounts} && exec "$@"`;
+  writeFileSync(`${data}/resolv.conf`, "nameserver 127.0.0.1\nsearch one.test two.test\noptions timeout:30\n");
+  const { next } = run(t, { data, scenario }, ["unshare", ...UNSHARE, "sh", "-c", setup, data, ...runtime], "names.mjs");
+  assert.equal(await next(), "passed");
+}
+
+for (const [name, runtime] of Object.entries(RUNTIMES)) {
+  const options = { skip, timeout: 120_000 };
+  test(`${name}: a full pool changes no address, and hides no change`, options, (t) => play(t, "fullPool", runtime));
+  test(`${name}: lookups that hang delay no others`, options, (t) => play(t, "hangingServer", runtime));
+}
+
+for (const [title, scenario] of [
+  ["DNS does not overtake the system's other sources of names", "otherSources"],
+  ["instances find each other by name while the pool is full", "cluster"],
+]) {
+  test(title, { skip, timeout: 120_000 }, (t) => play(t, scenario, RUNTIMES.Node));
+}
