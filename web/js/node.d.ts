@@ -42,7 +42,10 @@ export interface InstanceOptions extends CallOptions {
   elastic?: boolean | undefined;
   /** Never creates a cluster. If the data is missing, as when a volume is not mounted, the instance waits. */
   noBootstrap?: boolean | undefined;
-  /** A backup file from which a new cluster is created. It is ignored once this instance has a cluster. */
+  /**
+   * A backup file from which a new cluster is created, once every listed instance has answered. If any of them knows
+   * of a cluster, the file is not used, and a warning says so. Remove the option after the restore.
+   */
   restoreFrom?: string | undefined;
   /** A seat that is absent this long goes to a spare. Default: 10 s. */
   autoReplace?: Milliseconds | undefined;
@@ -121,7 +124,10 @@ export interface Instance extends Cluster {
   readiness(): Readiness;
   /** Returns the metrics in the Prometheus text format, under the names of a native node. It needs no quorum. */
   metrics(): string;
-  /** Writes a snapshot of the cluster's keys to a file, for `restoreFrom` or `paxoskv restore`. */
+  /**
+   * Writes a consistent snapshot to a file, for `restoreFrom` or `paxoskv restore`. It leaves out keys that have a TTL
+   * or a session. An existing file is replaced once the new one is complete. Rejects with `Storage` if that fails.
+   */
   backup(path: string, options?: TimedOptions): Promise<void>;
   /**
    * Makes a new cluster from the running instances, after the stores of a quorum were lost. Recent writes may be lost,
@@ -143,6 +149,6 @@ export interface Instance extends Cluster {
  * Starts an instance, without waiting for the others. The cluster is created once all listed instances have answered.
  *
  * Rejects with `InvalidArgument` if an option is wrong or `listen` cannot be bound, and with `Storage` if the data
- * directory cannot be used. An instance that fails later resolves `closed` to the reason.
+ * directory or `restoreFrom` cannot be used. An instance that fails later resolves `closed` to the reason.
  */
 export function join(name: string, options: InstanceOptions): Promise<Instance>;

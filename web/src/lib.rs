@@ -84,7 +84,7 @@ pub use native::has_web_sockets;
 #[cfg(all(target_family = "wasm", feature = "libp2p", not(feature = "library")))]
 pub use native::read_ticket;
 #[cfg(all(target_family = "wasm", feature = "node", not(feature = "library")))]
-pub use restore::adopt_store;
+pub use restore::{adopt_store, read_backup_frame};
 #[cfg(all(target_family = "wasm", feature = "webrtc", not(feature = "library")))]
 pub use room::{Seating, restore};
 #[cfg(all(target_family = "wasm", not(feature = "library")))]

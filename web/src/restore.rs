@@ -2,11 +2,13 @@
 // The other side is `js/node/backup/`.
 
 use js_sys::{Array, Uint8Array};
-use paxoskv_core::Error;
+use paxoskv_core::codec::Writer;
 use paxoskv_core::instance::Record;
+use paxoskv_core::wire::{Message, Outcome, read_frame};
+use paxoskv_core::{Error, SavedKey};
 use wasm_bindgen::prelude::*;
 
-use crate::answer::Thrown;
+use crate::answer::{Plain, Thrown, bytes, object};
 use crate::entries::Records;
 
 /// Returns what an instance's record becomes with this store, or nothing if a node has run on the store.
@@ -20,4 +22,43 @@ pub fn adopt_store(record: &[u8], entries: Array) -> Result<Option<Vec<u8>>, Thr
     }
     let adopted = Record::decode(record).map_err(storage)?.with_restored(records.into_vec())?;
     Ok(adopted.as_ref().map(Record::encode))
+}
+
+/// A frame of a backup file.
+struct Part(Outcome);
+
+impl Part {
+    fn read(frame: &[u8]) -> Result<Self, Error> {
+        match read_frame(frame).ok().and_then(|messages| messages.into_iter().next()) {
+            Some(Message::Response { outcome, .. }) => Ok(Self(outcome)),
+            _ => Err(Error::Storage { why: "a part of it is damaged, or from a newer release".into() }),
+        }
+    }
+}
+
+impl Plain for Part {
+    fn write(&self, w: &mut Writer) {
+        match &self.0 {
+            Outcome::Status { status } => object(w, &[("cluster", &status.cluster)]),
+            Outcome::Backup { more, .. } => object(w, &[("more", more)]),
+            _ => object(w, &[]),
+        }
+    }
+}
+
+/// Returns the CBOR of `{ cluster }` for the first frame of a backup, and of `{ more }` for a page of keys.
+#[wasm_bindgen(js_name = readBackupFrame)]
+pub fn read_backup_frame(frame: &[u8]) -> Result<JsValue, Thrown> {
+    Ok(bytes(&Part::read(frame)?))
+}
+
+pub(crate) fn keys_in(pages: Array) -> Result<Vec<SavedKey>, Error> {
+    let mut all = Vec::new();
+    for page in pages {
+        if let Part(Outcome::Backup { keys, .. }) = Part::read(&page.unchecked_into::<Uint8Array>().to_vec())?
+        {
+            all.extend(keys);
+        }
+    }
+    Ok(all)
 }

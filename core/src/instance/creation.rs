@@ -63,6 +63,7 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
         {
             self.details.since = Some(Since { unix_ms: millis(self.io.timer.unix()), is_creation: true });
         }
+        self.warn_of_unused_backup();
         self.update(|record| record.has_cluster = true).await?;
         self.report.has_cluster = true;
         Ok(())
@@ -188,16 +189,21 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
         let Some(place) = attempt.iter().position(|nonce| *nonce == self.report.nonce) else {
             return Ok(Progress::Creating);
         };
-        let size = if self.plan.is_elastic { 1 } else { self.plan.size };
+        let restorer = everyone.restorer();
+        let size = if self.plan.is_elastic || restorer.is_some() { 1 } else { self.plan.size };
         let founders = everyone.founders(size);
         if attempt != self.report.attempt {
             let add = |all: &mut Vec<_>| all.extend((!all.contains(&founders)).then_some(founders));
-            self.update(|record| add(&mut record.founders)).await?;
+            self.update(|record| {
+                add(&mut record.founders);
+                record.lineage.is_growing = restorer.is_some();
+            })
+            .await?;
             self.report.attempt = attempt;
             self.publish_report();
         } else if everyone.have_agreed() && self.node.is_none() {
             self.update(|record| record.founders = vec![founders]).await?;
-            let seat = Seat::all(size).nth(place);
+            let seat = place.checked_sub(restorer.unwrap_or(0)).and_then(|place| Seat::all(size).nth(place));
             if self.claim().is_some() {
                 self.discard_store().await?;
             } else if let Some(seat) = seat.filter(|_| !everyone.has_old_store()) {
@@ -208,6 +214,9 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
     }
 
     async fn start_founder(&mut self, seat: Seat) -> Result<(), Error> {
+        if self.report.backup.is_some() {
+            return self.restore(seat).await;
+        }
         if !self.plan.is_elastic {
             return self.start_node(seat, Some(self.plan.size)).await;
         }

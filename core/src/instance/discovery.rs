@@ -16,6 +16,10 @@ impl Report {
             Some(format!("its cluster size is {}, not {}", self.size, own.size))
         } else if self.says(|its| its.is_elastic) != own.says(|own| own.is_elastic) {
             Some("only one of the two is `elastic`".into())
+        } else if self.backup.zip(own.backup).is_some_and(|(its, own)| its != own) {
+            Some("its `restoreFrom` is another backup".into())
+        } else if own.backup.is_some() && self.details.is_none() {
+            Some("its release cannot restore a backup".into())
         } else if self.says(|its| its.is_leaving) {
             Some("it is leaving".into())
         } else if self.says(|its| !its.may_create) {
@@ -85,8 +89,13 @@ impl Everyone {
         self.reports().map(|report| report.nonce).collect()
     }
 
+    /// The place of the instance that restores a backup, if any has one.
+    pub(super) fn restorer(&self) -> Option<usize> {
+        self.reports().position(|report| report.backup.is_some())
+    }
+
     pub(super) fn founders(&self, size: u8) -> Vec<Founder> {
-        let first = self.0.iter().take(size.into());
+        let first = self.0.iter().skip(self.restorer().unwrap_or(0)).take(size.into());
         first
             .map(|(address, report)| Founder { address: address.clone(), directory: report.directory })
             .collect()
@@ -150,6 +159,16 @@ mod tests {
             let reason = check(&[], answer).unwrap_err();
             assert!(reason.starts_with(expected), "{reason}");
         }
+    }
+
+    #[test]
+    fn a_restore_waits_for_another_backup_and_an_earlier_release() {
+        let details = Some(Details { may_create: true, ..Details::default() });
+        let own = Report { details, backup: Some(1), ..report(1) };
+        let reason = |backup| Report { backup, ..own.clone() }.disagreement(&own);
+        assert_eq!((reason(None), reason(Some(1))), (None, None));
+        assert!(reason(Some(2)).unwrap().contains("another backup"));
+        assert!(report(2).disagreement(&own).unwrap().contains("its release"));
     }
 
     #[test]

@@ -140,7 +140,7 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
 
     /// Whether the cluster is one that starts with a single seat, and grows by itself.
     fn grows(&self) -> bool {
-        self.plan.is_elastic || self.details.recovered.is_some()
+        self.plan.is_elastic || self.details.recovered.is_some() || self.lineage().is_growing
     }
 
     /// The first seat beyond the cluster's, and beyond those that it may get by itself: the seats refuse a spare that

@@ -13,6 +13,7 @@
 //! | `survey`, `surveying` | The peers' latest reports, and the task that fetches them |
 //! | `discovery`, `creation` | Whether the reports allow a new cluster, and creating it |
 //! | `pacing` | How often the peers are asked until then |
+//! | `restoring` | Creating it from a backup |
 //! | `seating`, `departure` | Which store should take which seat, while the instance stays and when it leaves |
 //! | `membership`, `leaving` | Running the node with the store, and handing its seat over |
 //! | `recovery` | Replacing a cluster that has lost its quorum |
@@ -33,6 +34,7 @@ mod recovery;
 mod report;
 mod requests;
 mod responder;
+mod restoring;
 mod running;
 mod seating;
 mod survey;
@@ -55,7 +57,7 @@ use crate::api::Cluster;
 use crate::random::Random;
 use crate::storage;
 use crate::timer::Timer;
-use crate::types::{Error, Seat};
+use crate::types::{Error, SavedKey, Seat};
 
 /// The most addresses that an instance asks.
 pub const MAX_PEERS: usize = 256;
@@ -126,6 +128,16 @@ pub trait Host {
 
     /// Replaces the store by one with these records, atomically and durably. No node is running on it.
     fn replace_store(&mut self, records: Vec<storage::Record>) -> impl Future<Output = Result<(), Error>>;
+
+    /// The checksum of the backup from which a new cluster is made. It is called once `open` has succeeded.
+    fn backup(&self) -> Option<u32> {
+        None
+    }
+
+    /// Returns the keys of that backup.
+    fn read_backup(&mut self) -> impl Future<Output = Result<Vec<SavedKey>, Error>> {
+        async { Err(Error::invalid("this instance has no backup")) }
+    }
 
     /// Starts a node on the store, and waits until it has loaded it. Only with a `size` may it bootstrap a cluster.
     fn start(&mut self, seat: Seat, size: Option<u8>) -> impl Future<Output = Result<Self::Node, Error>>;

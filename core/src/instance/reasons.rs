@@ -19,6 +19,10 @@ pub(super) const REPORTS: &str = "the reports of its peers, which take a few sec
 pub(super) const ROSTER: &str = "the seats to finish a change of the roster; if this lasts, see their logs";
 pub(super) const GROWTH: &str = "the cluster to grow onto its spares; if this lasts, see their logs";
 
+pub(super) const RESTORED: &str = "this instance has restored the cluster from its backup";
+pub(super) const NOT_RESTORED: &str = "the cluster exists, so this instance joins it and does not restore its backup: \
+    remove `restoreFrom`, or stop all instances and start them with empty directories";
+
 pub(super) fn addresses(why: &str) -> String {
     format!(
         "the addresses of its peers ({why}); check the name in `peers`, and that DNS also lists instances that are \

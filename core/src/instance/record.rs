@@ -49,7 +49,7 @@ pub(super) struct Lineage {
     pub(super) sole_seat_of: Option<ClusterId>,
     pub(super) seal: Option<Seal>,
     pub(super) recovered: Option<Recovered>,
-    /// Whether the store has founded a recovered cluster, which has yet to get all its seats.
+    /// Whether its cluster was restored, or recovered by this store, and has yet to get all its seats.
     pub(super) is_growing: bool,
 }
 

@@ -23,6 +23,8 @@ pub(super) struct Report {
     pub(super) has_cluster: bool,
     /// `None` from release 0.1.1, which takes no requests either.
     pub(super) details: Option<Details>,
+    /// The checksum of the backup from which it would create the cluster.
+    pub(super) backup: Option<u32>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -91,6 +93,7 @@ impl Report {
         self.has_old_store.write(&mut w);
         self.has_cluster.write(&mut w);
         self.details.iter().for_each(|details| w.raw(&encode(details)));
+        self.backup.iter().for_each(|backup| backup.write(&mut w));
         w.finish()
     }
 
@@ -111,6 +114,7 @@ impl Report {
             has_old_store: Wire::read(r)?,
             has_cluster: Wire::read(r)?,
             details: Wire::read(r).ok(),
+            backup: u32::read(r).ok(),
         })
     }
 

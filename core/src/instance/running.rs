@@ -118,6 +118,7 @@ impl<'a, H: Host, N: Network, C: Timer> Instance<'a, H, N, C> {
     pub(super) async fn open(&mut self) -> Result<(), Error> {
         if self.record.is_none() {
             self.record = self.host.open().await?;
+            self.report.backup = self.record.as_ref().and_then(|_| self.host.backup());
             self.was_seated = self.record.as_ref().is_some_and(|record| record.is_seated);
             self.resume_recovery().await?;
             let has_cluster = self.report.has_cluster;

@@ -73,7 +73,7 @@ use dispatch::Rest;
 use durability::{CatchUp, Digests, Expected, RoundZero, Stall, Store};
 #[allow(deprecated)]
 pub use durability::{Contents, new_store, new_store_at};
-pub(crate) use durability::{FirstStore, created_for, has_never_run};
+pub(crate) use durability::{FirstStore, clock_warning, created_for, has_never_run};
 pub use durability::{stored_acceptor, stored_epoch, stored_key};
 use health::{Adoption, Quotas};
 use liveness::{Expiry, FailureDetector, Mailboxes, Sessions};

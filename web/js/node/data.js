@@ -1,8 +1,11 @@
-// Chooses where an instance keeps its data.
+// Chooses where an instance keeps its data, and checks the backup that it may restore.
 
-import { PaxosError } from "../common/errors.js";
+import { decode } from "../common/decode.js";
+import { PaxosError, invalid } from "../common/errors.js";
+import { openBackup } from "./backup/read.js";
 import { Directory, defaultParent, firstRecord } from "./directory.js";
 import { explain } from "./disk/errors.js";
+import { readRecord } from "./glue.js";
 import { Memory } from "./memory.js";
 
 /** @typedef {Directory | Memory} Data */
@@ -10,9 +13,33 @@ import { Memory } from "./memory.js";
 /**
  * @param {string} cluster
  * @param {import("../node.js").InstanceOptions} options
+ * @returns {Promise<{ data: Data, record: Uint8Array, backup?: import("./backup/read.js").Backup }>}
+ */
+export async function openData(cluster, options) {
+  const { restoreFrom, noBootstrap } = options;
+  if (restoreFrom === undefined) return choose(cluster, options);
+  // With both, a volume that is not mounted would bring old data back.
+  if (noBootstrap) throw invalid("options.restoreFrom: it creates a cluster, so remove `noBootstrap` for the restore");
+  const { data, record } = await choose(cluster, options);
+  try {
+    if (!decode(readRecord(record)).hasCluster) return { data, record, backup: await openBackup(restoreFrom, cluster) };
+  } catch (error) {
+    await data.close();
+    throw error;
+  }
+  console.warn(
+    `paxoskv: this instance's directory has a cluster, so it does not restore ${restoreFrom}: remove ` +
+      "`restoreFrom`, or stop all instances and start them with empty directories",
+  );
+  return { data, record };
+}
+
+/**
+ * @param {string} cluster
+ * @param {import("../node.js").InstanceOptions} options
  * @returns {Promise<{ data: Data, record: Uint8Array }>}
  */
-export async function openData(cluster, { data, memory }) {
+async function choose(cluster, { data, memory }) {
   if (memory) return { data: new Memory(), record: firstRecord(cluster, false) };
   const parent = data ?? defaultParent(cluster);
   const { directory, record } = await Directory.choose(parent, cluster).catch((cause) => {

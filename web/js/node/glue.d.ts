@@ -35,3 +35,4 @@ export class Instance {
 export function newRecord(cluster: string, id: Uint8Array, hasCluster: boolean): Uint8Array;
 export function readRecord(record: Uint8Array): Uint8Array;
 export function adoptStore(record: Uint8Array, entries: Uint8Array[]): Uint8Array | undefined;
+export function readBackupFrame(frame: Uint8Array): Uint8Array;

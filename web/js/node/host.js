@@ -67,6 +67,8 @@ export class Host {
   #data;
   /** @type {Uint8Array | undefined} The record that `prepare` has found, until the core takes it. */
   #record;
+  /** @type {import("./backup/read.js").Backup | undefined} */
+  #backup;
   /** Whether `/readyz` needs only a quorum. */
   #hasJoined = false;
   /** @type {unknown} Why the node with the store has ended last, or could not start. */
@@ -117,7 +119,7 @@ export class Host {
   async prepare() {
     const { name } = this.#plan;
     if (!(await this.#listen())) return;
-    ({ data: this.#data, record: this.#record } = await openData(name, this.#options));
+    ({ data: this.#data, record: this.#record, backup: this.#backup } = await openData(name, this.#options));
   }
 
   /** Returns whether it has found an address. */
@@ -245,6 +247,14 @@ export class Host {
   /** @param {Uint8Array[]} entries */
   async replaceStore(entries) {
     await this.#data?.replaceStore(entries);
+  }
+
+  backupChecksum() {
+    return this.#backup?.checksum;
+  }
+
+  async readBackup() {
+    return this.#backup?.pages().catch((error) => Promise.reject((this.#failure = error)));
   }
 
   /** @type {(seat: number, size: number | undefined) => Promise<void>} */

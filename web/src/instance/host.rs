@@ -8,12 +8,13 @@ use futures::future::{Either, select};
 use js_sys::{Array, Uint8Array};
 use paxoskv_core::instance::{self, Record, State};
 use paxoskv_core::storage::Record as StoreRecord;
-use paxoskv_core::{Cluster, Error, Seat};
+use paxoskv_core::{Cluster, Error, SavedKey, Seat};
 use wasm_bindgen::prelude::*;
 
 use super::Handle;
 use super::io::{Io, done, storage};
 use crate::entries::{self, Records};
+use crate::restore;
 
 pub(super) struct Running {
     pub(super) handle: Handle,
@@ -77,6 +78,14 @@ impl instance::Host for Host {
     async fn replace_store(&mut self, records: Vec<StoreRecord>) -> Result<(), Error> {
         let entries = entries::write(&records, &[]).into_iter().map(|entry| Uint8Array::from(&entry[..]));
         done(self.io.replace_store(entries.collect())).await.map(drop).map_err(storage)
+    }
+
+    fn backup(&self) -> Option<u32> {
+        self.io.backup_checksum()
+    }
+
+    async fn read_backup(&mut self) -> Result<Vec<SavedKey>, Error> {
+        restore::keys_in(done(self.io.read_backup()).await.map_err(storage)?.unchecked_into())
     }
 
     async fn start(&mut self, seat: Seat, size: Option<u8>) -> Result<Running, Error> {

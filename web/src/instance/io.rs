@@ -25,6 +25,11 @@ extern "C" {
     pub(super) fn read_store(this: &Io) -> Promise;
     #[wasm_bindgen(method, js_name = replaceStore)]
     pub(super) fn replace_store(this: &Io, entries: Array) -> Promise;
+    #[wasm_bindgen(method, js_name = backupChecksum)]
+    pub(super) fn backup_checksum(this: &Io) -> Option<u32>;
+    /// Resolves to the frames that have the backup's keys.
+    #[wasm_bindgen(method, js_name = readBackup)]
+    pub(super) fn read_backup(this: &Io) -> Promise;
     /// Resolves once `running` returns the new node.
     #[wasm_bindgen(method)]
     pub(super) fn start(this: &Io, seat: u8, size: Option<u8>) -> Promise;

@@ -249,6 +249,12 @@ fn clock_above(unix: Duration, token: u64) -> Option<u64> {
     u64::try_from(unix.as_micros()).ok().filter(|clock| PLAUSIBLE.contains(clock) && *clock > token)
 }
 
+/// The warning of [`new_store_at`], for builds that log nothing.
+pub(crate) fn clock_warning(unix: Duration, keys: &[SavedKey]) -> Option<&'static str> {
+    let highest = keys.iter().map(|key| key.generation.0).max().unwrap_or_default();
+    clock_above(unix, highest).is_none().then_some(WRONG_CLOCK)
+}
+
 /// Like [`new_store_at`] without a clock: tokens continue 2^40 above the saved ones.
 #[deprecated(note = "restoring the same keys twice repeats fencing tokens: use `new_store_at`")]
 pub fn new_store(

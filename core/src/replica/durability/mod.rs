@@ -29,6 +29,7 @@ mod syncs;
 mod ttl_timers;
 
 pub(crate) use catch_up::CatchUp;
+pub(crate) use contents::clock_warning;
 #[allow(deprecated)]
 pub use contents::{Contents, new_store, new_store_at};
 pub(crate) use digests::Digests;

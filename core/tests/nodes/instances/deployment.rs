@@ -64,6 +64,7 @@ impl Deployment {
             rosters: RefCell::default(),
             attempts: RefCell::default(),
             cuts: RefCell::default(),
+            backups: RefCell::default(),
             jitter: Cell::new(2_000),
             load_time: Cell::default(),
             lookup_time: Cell::default(),

@@ -18,7 +18,8 @@ use paxoskv_core::replica::stored_acceptor;
 use paxoskv_core::storage::{self, Batch, NoStorage};
 use paxoskv_core::transport::{CloseReason, Event, LinkId, NoTransport};
 use paxoskv_core::{
-    Bootstrap, Builder, Cluster, Epoch, Error, NextRoster, NoTimer, Seat, Settings, Storage, Timer, Transport,
+    Bootstrap, Builder, Cluster, Epoch, Error, NextRoster, NoTimer, SavedKey, Seat, Settings, Storage, Timer,
+    Transport,
 };
 use paxoskv_support::dice::Dice;
 use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer};
@@ -39,6 +40,8 @@ pub(super) struct Site {
     pub(super) attempts: RefCell<BTreeMap<String, Vec<u8>>>,
     /// Pairs of addresses that cannot reach each other.
     pub(super) cuts: RefCell<BTreeSet<(String, String)>>,
+    /// The keys of the backups that instances have, by address.
+    pub(super) backups: RefCell<BTreeMap<String, Vec<SavedKey>>>,
     /// The longest delay of a report or a disk operation, in microseconds.
     pub(super) jitter: Cell<u64>,
     /// How long a node takes to start.
@@ -247,6 +250,15 @@ impl instance::Host for Host {
         new.store.apply(Batch { opening, puts, removes: Vec::new() }).await.unwrap();
         self.disk().replace(new);
         Ok(())
+    }
+
+    fn backup(&self) -> Option<u32> {
+        self.0.site.backups.borrow().get(&self.0.address).map(|keys| keys.len() as u32)
+    }
+
+    async fn read_backup(&mut self) -> Result<Vec<SavedKey>, Error> {
+        self.0.site.delay().await;
+        Ok(self.0.site.backups.borrow()[&self.0.address].clone())
     }
 
     async fn start(&mut self, seat: Seat, size: Option<u8>) -> Result<Node, Error> {

@@ -9,5 +9,6 @@ mod oracle;
 mod pacing;
 mod recovery;
 mod replacement;
+mod restoring;
 mod schedules;
 mod warnings;
