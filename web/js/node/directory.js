@@ -4,28 +4,27 @@ import { randomBytes } from "node:crypto";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 
-import { decode } from "../common/decode.js";
 import { ignore, messageOf } from "../common/errors.js";
-import { toError } from "../member/calls.js";
 import { FILE_MODE } from "../storage/private_files.js";
-import { adopt, isAdopted, isClaimed, resumeAdoption } from "./backup/adopt.js";
+import { adopt, isClaimed, resumeAdoption } from "./backup/adopt.js";
 import { locksExclusively, tryLock } from "./directory_lock.js";
-import { exists, fs, isMissing, makeDirectory, syncNames } from "./disk/fs.js";
+import { exists, fs, makeDirectory, syncNames } from "./disk/fs.js";
 import { Store, spaceIn } from "./disk/store.js";
-import { newRecord, readRecord } from "./glue.js";
+import { newRecord } from "./glue.js";
+import {
+  RECORD, STORE, checkRestores, hasStores, numbered, read, warnOfNativeStores, withNativeData,
+} from "./parent.js";
 
-/** @typedef {{ bytes: Uint8Array, cluster: string, hasCluster: boolean, isSeated: boolean }} InstanceRecord */
+/** @import { InstanceRecord } from "./parent.js" */
 /** @typedef {{ directory: Directory, record: Uint8Array }} Opened */
 
-const [RECORD, STORE, OLD_STORE, COPIED] = ["instance", "store", "unused", "refused-copy"];
+const [OLD_STORE, COPIED] = ["unused", "refused-copy"];
 /** A store that is to replace `STORE`: while it is written, and once it is complete. */
 const [PARTIAL_STORE, NEXT_STORE] = ["next.part", "next"];
 /** Marks a directory whose store did not open last time. */
 const FAILED = "failed";
-/** What `paxoskv restore` leaves in its directory if it fails. */
-const UNFINISHED = "restore.unfinished";
-const RESTORE_AGAIN = "if it was restored, stop all instances, and restore into `1` within a new `data` directory";
-const NATIVE_STORE = /^store(-\d+-\d+\.\w+|\.redb)$/;
+/** The order in which directories are taken. Trouble may pass, so a seat's directory still comes before a spare's. */
+const RANK = { seated: 0, troubled: 1, other: 2 };
 
 /** The same as that of native nodes. */
 export function defaultParent(/** @type {string} */ cluster) {
@@ -47,7 +46,8 @@ export class Directory {
 
   /**
    * Locks a directory of this cluster. Those whose store has held a seat come first, so that a restart of fewer
-   * instances finds a quorum. One that cannot be used comes last, so that it stops only one instance.
+   * instances finds a quorum. One that cannot be used is skipped while another has the cluster's data, so that it stops
+   * only one instance.
    *
    * @type {(parent: string, cluster: string) => Promise<Opened>}
    */
@@ -59,15 +59,13 @@ export class Directory {
       throw new Error('it has the store of a member from "paxoskv/ws", which instances cannot take over');
     }
     const numbers = names.flatMap((name) => /^node-([1-9]\d{0,8})$/.exec(name)?.[1] ?? []).map(Number);
-    const inspect = async (/** @type {number} */ number) => {
-      const [record, hasFailed] = [await read(path(number)).catch(ignore), await exists(join(path(number), FAILED))];
-      return { number, record, rank: hasFailed ? 2 : record?.isSeated ? 0 : 1 };
-    };
-    const existing = await Promise.all(numbers.map(inspect));
+    const existing = await Promise.all(numbers.map(async (number) => ({ number, ...(await inspect(path(number))) })));
     const own = existing.filter(({ record }) => (record?.cluster ?? cluster) === cluster);
     /** @type {unknown[]} */
     const errors = [];
-    for (const { number } of own.sort((one, other) => one.rank - other.rank || one.number - other.number)) {
+    for (const { number, record } of own.sort((one, other) => one.rank - other.rank || one.number - other.number)) {
+      // An empty directory could found a new cluster in the place of the one that was skipped.
+      if (errors.length > 0 && !record?.hasCluster) continue;
       const found = await Directory.#take(path(number), cluster).catch((error) => void errors.push(error));
       if (!found) continue;
       for (const error of errors) console.warn(`paxoskv: skipped a directory in ${parent}: ${messageOf(error)}`);
@@ -233,70 +231,17 @@ async function withStore(path, work) {
   }
 }
 
-/** @type {(directory: string) => Promise<InstanceRecord | undefined>} */
-async function read(directory) {
-  const path = join(directory, RECORD);
-  const bytes = await fs.readFile(path).catch((error) => (isMissing(error) ? undefined : Promise.reject(error)));
+/**
+ * A directory that cannot be read may be a seat's.
+ *
+ * @type {(directory: string) => Promise<{ record?: InstanceRecord | undefined, rank: number }>}
+ */
+async function inspect(directory) {
   try {
-    return bytes && { ...decode(readRecord(bytes)), bytes };
-  } catch (thrown) {
-    throw new Error(`${path}: ${messageOf(toError(thrown))}`, { cause: thrown });
-  }
-}
-
-/** @type {(parent: string, pattern: RegExp) => Promise<string[]>} The paths whose names match. */
-async function numbered(parent, pattern) {
-  return (await fs.readdir(parent)).filter((name) => pattern.test(name)).map((name) => join(parent, name));
-}
-
-/** @type {(parent: string, cluster: string) => Promise<boolean>} Whether any instance of this cluster has a store. */
-async function hasStores(parent, cluster) {
-  for (const path of await numbered(parent, /^node-\d+$/)) {
-    const isOwn = ((await read(path).catch(ignore))?.cluster ?? cluster) === cluster;
-    if (isOwn && (await exists(join(path, STORE)).catch(() => true))) return true;
-  }
-  return false;
-}
-
-/** An empty cluster must not take the place of one that was to be restored. */
-async function checkRestores(/** @type {string[]} */ places) {
-  for (const place of places) {
-    if (!(await exists(join(place, UNFINISHED)))) continue;
-    throw new Error(`a restore into ${place} did not finish: run it again, or delete that directory`);
-  }
-}
-
-/**
- * The directories in which a native node keeps this cluster. An empty cluster must not take the place of their data.
- *
- * @type {(places: string[], cluster: string) => Promise<string[]>}
- */
-async function withNativeData(places, cluster) {
-  const found = [];
-  for (const place of places) {
-    // Without a record, it is the store of a node with a seat number, or a restored one.
-    const record = await read(place);
-    if (record ? record.cluster === cluster && record.hasCluster : await hasNativeStore(place)) found.push(place);
-  }
-  return found;
-}
-
-/** @type {(directory: string) => Promise<boolean>} */
-async function hasNativeStore(directory) {
-  const names = await fs.readdir(directory).catch((error) => (isMissing(error) ? [] : Promise.reject(error)));
-  return names.some((name) => NATIVE_STORE.test(name)) && !(await isAdopted(directory));
-}
-
-/**
- * Names the stores that no instance has adopted, as after `paxoskv restore`. Their cluster's name is unknown here.
- *
- * @type {(parent: string, why?: string) => Promise<void>}
- */
-async function warnOfNativeStores(parent, why = RESTORE_AGAIN) {
-  const own = await numbered(parent, /^node-\d+$/);
-  for (const place of [parent, ...(await numbered(parent, /^\d+$/)), ...own]) {
-    if (!(await hasNativeStore(place).catch(ignore))) continue;
-    if (!own.includes(place) && ((await exists(join(place, RECORD))) || (await isClaimed(place)))) continue;
-    console.warn(`paxoskv: ${place} has the store of a native node, which this instance does not use: ${why}`);
+    const [record, hasFailed] = [await read(directory), await exists(join(directory, FAILED))];
+    if (record?.isSeated) return { record, rank: hasFailed ? RANK.troubled : RANK.seated };
+    return { record, rank: RANK.other };
+  } catch {
+    return { rank: RANK.troubled };
   }
 }

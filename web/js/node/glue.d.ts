@@ -36,3 +36,4 @@ export function newRecord(cluster: string, id: Uint8Array, hasCluster: boolean):
 export function readRecord(record: Uint8Array): Uint8Array;
 export function adoptStore(record: Uint8Array, entries: Uint8Array[]): Uint8Array | undefined;
 export function readBackupFrame(frame: Uint8Array): Uint8Array;
+export function initSync(options: { module: WebAssembly.Module }): unknown;

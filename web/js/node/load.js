@@ -13,7 +13,7 @@ export const loadWasm = loadOnce(async () => {
     // With room to spare in the first chunk, zlib allocates no other and copies nothing.
     const bytes = inflateRawSync(Buffer.from(deflated, "base64"), { chunkSize: size + 1 });
     // The bindings' asynchronous loader would make Node load its `fetch`, which costs time and memory.
-    /** @type {any} */ (wasm).initSync({ module: await WebAssembly.compile(bytes) });
+    wasm.initSync({ module: await WebAssembly.compile(bytes) });
     return wasm;
   } catch (cause) {
     throw refused(`cannot load WebAssembly: ${messageOf(cause)}`, cause);

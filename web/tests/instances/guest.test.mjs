@@ -69,3 +69,18 @@ test("one damaged directory stops only one instance", LIMIT, async (t) => {
     await Promise.all(others.map((instance) => instance.leave()));
   }
 });
+
+test("an empty directory does not take the place of one that has failed", LIMIT, async (t) => {
+  t.mock.method(console, "warn", () => {});
+  const options = await settings(1);
+  const using = async (work) => {
+    const cluster = await join("troubled", options);
+    return work(cluster).finally(() => cluster.leave());
+  };
+  await using((cluster) => cluster.put("kept", "value").then(() => cluster.ready()));
+  fs.mkdirSync(`${options.data}/node-2`);
+  fs.writeFileSync(`${options.data}/node-1/failed`, "");
+  assert.equal((await using((cluster) => cluster.get("kept")))?.value, "value");
+  fs.writeFileSync(`${options.data}/node-1/instance`, "not a record");
+  await assert.rejects(using((cluster) => cluster.get("kept")), { code: "Storage", message: /node-1/ });
+});

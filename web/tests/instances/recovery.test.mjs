@@ -1,12 +1,12 @@
 // `recover`, and replacing a directory's store.
 
 import assert from "node:assert/strict";
-import fs from "node:fs/promises";
-import { syncBuiltinESMExports } from "node:module";
 import { test } from "node:test";
 
 import { join } from "../../pkg/node.js";
 import { Directory } from "../../pkg/node/directory.js";
+import { fs } from "../../pkg/node/disk/fs.js";
+import { put, replay } from "./batches.mjs";
 import { readyz, run, settings, until } from "./support.mjs";
 
 const LIMIT = { timeout: 120_000 };
@@ -52,12 +52,10 @@ async function interrupt(t, step, work) {
     const real = fs[name];
     return t.mock.method(fs, name, (...given) => (step-- === 0 ? Promise.reject(crash) : real(...given)));
   });
-  syncBuiltinESMExports();
   try {
     return await work().then(() => false, (error) => error === crash || Promise.reject(error));
   } finally {
     mocks.forEach(({ mock }) => mock.restore());
-    syncBuiltinESMExports();
   }
 }
 
@@ -72,11 +70,11 @@ test("an interrupted replacement leaves the old store or the new one", LIMIT, as
 
   const outcomes = [];
   for (let [step, hasCrashed] = [0, true]; hasCrashed; step++) {
-    await directory.replaceStore([Buffer.from("old")]);
-    hasCrashed = await interrupt(t, step, () => directory.replaceStore([Buffer.from("new")]));
+    await directory.replaceStore([put("old", 1, 1)]);
+    hasCrashed = await interrupt(t, step, () => directory.replaceStore([put("new", 1, 1)]));
     await directory.close();
     directory = await open();
-    outcomes.push(String(Buffer.concat(await directory.readStore())));
+    outcomes.push([...replay(await directory.readStore()).keys()].join());
     assert.deepEqual((await fs.readdir(`${data}/node-1`)).filter((name) => name.startsWith("next")), []);
   }
   assert.match(outcomes.join(" "), /^old( old)+ new( new)+$/);

@@ -190,7 +190,11 @@ fn javascript() -> Vec<Part> {
         web("npm/sizes", sizes::check).after(&["build/package"]),
         node("npm/types", || all_errors([package::check_types(root()), tarball::check()])),
         node("previous/types", || Suite::of(PREVIOUS)?.types()).needs(&[Commit(PREVIOUS)]),
-        node("npm/node", node::test).reads(MANUAL),
+        node("npm/node", node::test)
+            .after(&["build/native"])
+            .needs(&[Tools(&[OPENSSL, IP])])
+            .reads(MANUAL)
+            .reads(&["packaging"]),
         node("previous/node", || Suite::of(PREVIOUS)?.node()).needs(&[Commit(PREVIOUS)]),
         npm("npm/workerd", || Subset::Workerd.run(Tier::Default)),
         npm("previous/workerd", || Suite::of(PREVIOUS)?.workerd()).needs(&[Commit(PREVIOUS)]),

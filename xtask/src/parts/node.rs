@@ -31,7 +31,7 @@ pub(super) fn next() -> Result<(), String> {
 pub(super) fn tests(files: &[PathBuf]) -> Result<Command, String> {
     // Node names a file whose process does not exit in time, but still waits for the children of that process.
     let mut node = command("timeout");
-    node.args(["--verbose", "--kill-after=10", "900"]).args(nextest::isolation()).arg(NODE.need()?);
+    node.args(["--verbose", "--kill-after=10", "1800"]).args(nextest::isolation()).arg(NODE.need()?);
     node.args(["--test", "--test-reporter=tap", "--test-timeout=600000"]).args(files);
     Ok(node)
 }
