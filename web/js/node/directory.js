@@ -89,7 +89,7 @@ export class Directory {
       await directory.#finishReplacing();
       await directory.#check(Boolean(stored));
       directory.isExclusive = await locksExclusively(path);
-      return { directory, record: await directory.#begin(cluster, stored?.bytes) };
+      return { directory, record: await directory.#begin(cluster, stored) };
     } catch (error) {
       await lock.release();
       throw error;
@@ -143,21 +143,23 @@ export class Directory {
    * Returns its record. It adopts a restored store if the parent has no other data of the cluster.
    *
    * @param {string} cluster
-   * @param {Uint8Array | undefined} stored
+   * @param {InstanceRecord | undefined} stored
    */
   async #begin(cluster, stored) {
     const parent = dirname(this.#path);
     const places = [parent, ...(await numbered(parent, /^\d+$/))];
-    const resumed = stored && (await resumeAdoption(this, stored, places));
+    const resumed = stored && (await resumeAdoption(this, stored.bytes, places));
     if (resumed) return resumed;
     const isEmpty = !(await hasStores(parent, cluster));
     if (isEmpty) await checkRestores(places);
     const [native, ...others] = isEmpty || !stored ? await withNativeData(places, cluster) : [];
-    const record = stored ?? firstRecord(cluster, Boolean(native));
-    if (!stored) await this.save(record);
+    // A directory that has no cluster yet must not found one beside that data either.
+    const kept = native && !stored?.hasCluster ? undefined : stored?.bytes;
+    const record = kept ?? firstRecord(cluster, Boolean(native));
+    if (!kept) await this.save(record);
     const { adopted, why } = isEmpty && native && others.length === 0 ? await adopt(this, record, native) : {};
     if (adopted) return adopted;
-    if (stored || !native) await warnOfNativeStores(parent, why);
+    if (kept || !native) await warnOfNativeStores(parent, why);
     else if (!(await isClaimed(native))) {
       const joins = `${native} has the data of a native node, so this instance only joins its cluster`;
       console.warn(`paxoskv: ${joins}${why ? `; it cannot adopt that store: ${why}` : ""}`);

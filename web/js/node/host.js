@@ -30,6 +30,10 @@ const TLS_INTERVAL = 1000;
 /** For `/readyz`, between the loss of a quorum and the core's report of the cause. */
 const QUORUM = "a quorum: start the missing instances";
 
+const OBSERVER_CANNOT_RESTORE =
+  "this instance has none of the addresses in `peers`, so it does not restore its backup: " +
+  "give `restoreFrom` to the listed instances";
+
 /** @param {Node} node */
 const coreOf = (node) => /** @type {import("./glue.js").Node} */ (/** @type {unknown} */ (node.core));
 
@@ -118,7 +122,10 @@ export class Host {
   /** Gets an address and a directory if it can, so that `join` reports their errors. */
   async prepare() {
     const { name } = this.#plan;
-    if (!(await this.#listen())) return;
+    if (!(await this.#listen())) {
+      if (this.#options.restoreFrom && !this.#tab) this.warn(OBSERVER_CANNOT_RESTORE);
+      return;
+    }
     ({ data: this.#data, record: this.#record, backup: this.#backup } = await openData(name, this.#options));
   }
 

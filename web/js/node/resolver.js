@@ -22,7 +22,7 @@ export async function resolveDirectly(name, signal) {
     for (const source of sourcesOf(name)) {
       if (source !== "files" && source !== "dns") return undefined;
       const ips = source === "files" ? inHostsFile(name) : await inDns(name, signal);
-      if (ips.length > 0) return inOrder(ips);
+      if (ips.length > 0) return hasOwnOrder(ips) ? undefined : inOrder(ips);
     }
     return [];
   } catch {
@@ -98,6 +98,11 @@ async function inDns(name, signal) {
     signal.removeEventListener("abort", cancel);
     cancel();
   }
+}
+
+/** @type {(ips: string[]) => boolean} Whether `gai.conf` may put these in another order than `inOrder` does. */
+function hasOwnOrder(ips) {
+  return new Set(ips.map(isIP)).size > 1 && linesOf("/etc/gai.conf").some(([keyword]) => keyword);
 }
 
 /**

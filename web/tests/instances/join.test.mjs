@@ -98,12 +98,23 @@ test("the data of a native node is not replaced by an empty cluster", LIMIT, asy
 
 test("a restored store is named if the instance already has a directory", LIMIT, async (t) => {
   const options = await settings(1);
-  await (await join("jobs", options)).leave();
+  const first = await join("jobs", options);
+  await first.ready().then(() => first.leave());
   await mkdir(`${options.data}/1`);
   await writeFile(`${options.data}/1/store-000001-000001.log`, "");
   const { mock } = t.mock.method(console, "warn", () => {});
   await start(t, options);
   assert(mock.calls[0].arguments[0].includes(`${options.data}/1 has the store of a native node`));
+});
+
+test("a directory without a cluster founds none beside a restored store that is unusable", LIMIT, async (t) => {
+  const options = await settings(1);
+  t.mock.method(console, "warn", () => {});
+  await (await join("jobs", { ...options, noBootstrap: true })).leave();
+  await mkdir(`${options.data}/1`);
+  await writeFile(`${options.data}/1/store-000001-000001.log`, "");
+  const [waiting] = await start(t, options);
+  await assert.rejects(waiting.ready({ timeout: 1000 }), { code: "Timeout" });
 });
 
 test("noBootstrap creates no cluster, but resumes one", LIMIT, async (t) => {
