@@ -174,7 +174,10 @@ mod tests {
 
     #[test]
     fn a_part_brings_its_builds() {
-        assert_eq!(selected(&["npm/node"], false).unwrap(), ["build/package", "build/examples", "npm/node"]);
+        assert_eq!(
+            selected(&["npm/types"], false).unwrap(),
+            ["build/package", "build/examples", "npm/types"]
+        );
     }
 
     #[test]
