@@ -169,7 +169,7 @@ export class Files {
         const at = layout.end;
         await writeAt(file, layout.append(entry), at);
       }
-      await writeAt(file, layout.finish(SPARE), 0);
+      await writeAt(file, layout.create([], SPARE), 0);
       await file.truncate(layout.reserved);
       await file.sync();
       this.#closed.signal.throwIfAborted();

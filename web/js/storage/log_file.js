@@ -82,15 +82,18 @@ export class LogFile {
   }
 
   /**
-   * Ends the initial frames of a new file, and returns its header.
+   * The content of a new file, without the zeros at its end. After the frames were made with `append`, and without
+   * further bodies, that is only its header.
    *
+   * @param {Uint8Array[]} bodies
    * @param {number} spare The bytes to reserve for later frames.
    * @returns {Uint8Array}
    */
-  finish(spare) {
+  create(bodies, spare) {
+    const frames = bodies.map((body) => this.append(body));
     this.#initialEnd = this.end;
     this.reserved = this.end + spare;
-    return this.header();
+    return concat([this.header(), ...frames]);
   }
 
   /** @returns {Uint8Array} */

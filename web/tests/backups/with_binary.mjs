@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 
 import { join } from "../../pkg/node.js";
 import { Directory } from "../../pkg/node/directory.js";
-import { checksum } from "../../pkg/node/disk/checksum.js";
+import { checksum } from "../../pkg/node/checksum.js";
 import { fs as disk } from "../../pkg/node/disk/fs.js";
 import { LogFile, hasHeader } from "../../pkg/storage/log_file.js";
 import { parseV1 } from "../../pkg/storage/log_file_v1.js";

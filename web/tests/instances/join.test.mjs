@@ -5,7 +5,7 @@ import { cp, mkdir, readdir, writeFile } from "node:fs/promises";
 import { test } from "node:test";
 
 import { join } from "../../pkg/node.js";
-import { checksum } from "../../pkg/node/disk/checksum.js";
+import { checksum } from "../../pkg/node/checksum.js";
 import * as wasm from "../../pkg/node/glue.js";
 import { join as joinTabs } from "../../pkg/paxoskv.js";
 import { readyz, settings, until } from "./support.mjs";

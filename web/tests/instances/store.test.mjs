@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
-import { checksum } from "../../pkg/node/disk/checksum.js";
+import { checksum } from "../../pkg/node/checksum.js";
 import { Log } from "../../pkg/node/disk/log.js";
 import { Store } from "../../pkg/node/disk/store.js";
 import { Memory } from "../../pkg/node/memory.js";

@@ -33,8 +33,7 @@ function read(bytes) {
 /** A file's content once it is made, and after each append. */
 function history(initial, appended) {
   const layout = new LogFile(seals);
-  const frames = initial.map((body) => layout.append(body));
-  const made = concat([layout.finish(appended.reduce((sum, { length }) => sum + length + 64, SECTOR)), ...frames]);
+  const made = layout.create(initial, appended.reduce((sum, { length }) => sum + length + 64, SECTOR));
   const states = [{ bytes: concat([made, new Uint8Array(layout.reserved - made.length)]), end: layout.end }];
   for (const next of appended) {
     const [start, bytes] = [layout.end, states.at(-1).bytes.slice()];

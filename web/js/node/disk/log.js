@@ -6,7 +6,7 @@ import { concat } from "../../common/decode.js";
 import { ignore, messageOf } from "../../common/errors.js";
 import { awaitingDescriptors } from "../../storage/descriptors.js";
 import { Files } from "../../storage/files.js";
-import { checksum } from "./checksum.js";
+import { checksum } from "../checksum.js";
 import { explain } from "./errors.js";
 import { Live } from "./live.js";
 import { Reader, SLICE } from "./reader.js";

@@ -2,7 +2,7 @@
 
 import { LogFile, SECTOR, hasHeader } from "../../storage/log_file.js";
 import { damaged, sealsBy } from "../../storage/seal.js";
-import { checksum } from "./checksum.js";
+import { checksum } from "../checksum.js";
 
 /** @import { File } from "./promises.js" */
 

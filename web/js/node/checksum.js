@@ -2,9 +2,9 @@
 
 import { createHash } from "node:crypto";
 
-import { SUM, toBytes } from "../../storage/seal.js";
+import { SUM, toBytes } from "../storage/seal.js";
 
-/** @type {import("../../storage/stores.js").Checksum} */
+/** @type {import("../storage/stores.js").Checksum} */
 export function checksum(key, value) {
   return createHash("sha256").update(toBytes(key.length)).update(key).update(value).digest().subarray(0, SUM);
 }
