@@ -24,5 +24,7 @@ export default [
   { ignores: NODE_SCRIPTS, languageOptions: { globals: globals.browser } },
   { files: ["web/js/workerd/*.js"], languageOptions: { globals: { WebSocketPair: "readonly" } } },
   { files: NODE_SCRIPTS, languageOptions: { globals: globals.nodeBuiltin } },
+  // These pass functions to pages.
+  { files: ["web/tests/browser/**/*.mjs"], languageOptions: { globals: globals.browser } },
   { files: ["web/examples/bundlers/jest/*"], languageOptions: { globals: { ...globals.commonjs, ...globals.jest } } },
 ];
