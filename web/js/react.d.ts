@@ -46,7 +46,10 @@ export function useKey<T = unknown>(
 
 /** For `useLeader`. */
 export interface Leadership<T = unknown> {
-  /** The office, while this component has it: work with its `fencingToken`, and stop when its `signal` is aborted. */
+  /**
+   * The leadership, while this component has it: work with its `fencingToken`, and stop when this changes or its
+   * `signal` is aborted. After `release()` it is `undefined`, and the component campaigns again, behind the others.
+   */
   held: Held | undefined;
   /** The value of whoever is in office; `undefined` until it is known. */
   leader: State<T> | undefined;

@@ -4,6 +4,7 @@ import { useEffect, useMemo, useRef, useState, useSyncExternalStore } from "reac
 
 import { throwUncaught } from "../common/errors.js";
 import { sleep } from "../common/sleep.js";
+import { campaign } from "./campaign.js";
 import { fingerprint, known, warnIfDifferent } from "./options.js";
 
 // By the cluster's name: components share one membership, since a second one would take another seat.
@@ -192,21 +193,6 @@ export function follow(states, setState) {
     states.return();
     setState(undefined);
   };
-}
-
-// Campaigns for as long as the component is there: again, where the office was lost.
-async function campaign(election, value, ttl, unmounted, setHeld) {
-  while (!unmounted.aborted) {
-    const held = await election.campaign(value.current, { ttl, signal: unmounted });
-    if (!unmounted.aborted) {
-      setHeld(held);
-      await Promise.race([aborted(held.signal), aborted(unmounted)]);
-    }
-    if (unmounted.aborted) return held.release();
-    setHeld(undefined);
-    // A drain aborts the signal too, and waits for this.
-    held.release().catch(() => {});
-  }
 }
 
 function aborted(signal) {
