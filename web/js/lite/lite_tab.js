@@ -1,6 +1,7 @@
 // A tab among others, for "paxoskv/lite": a Web Lock says that it is alive, and a BroadcastChannel carries what tabs say.
 
 import { PaxosError, REFUSE, invalid } from "../common/errors.js";
+import { locks } from "../common/lock_manager.js";
 import { sleep } from "../common/sleep.js";
 import { firstAborted as aborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
@@ -16,7 +17,7 @@ export const tabOf = (address) => address.slice(0, 36);
 /** Acquires a Web Lock and releases it at once. Resolves to whether it was granted. */
 export function probe(name, options) {
   return new Promise((resolve, reject) => {
-    navigator.locks.request(name, { mode: "shared", ...options }, (lock) => resolve(!!lock)).catch(reject);
+    locks().request(name, { mode: "shared", ...options }, (lock) => resolve(!!lock)).catch(reject);
   });
 }
 
@@ -61,8 +62,8 @@ export class Tab {
   live(marker) {
     return new Promise((resolve, reject) => {
       const hold = () => (resolve(), aborted(this.over));
-      const appear = () => navigator.locks.request(this.presence(this.id), hold);
-      navigator.locks
+      const appear = () => locks().request(this.presence(this.id), hold);
+      locks()
         .request(marker, { mode: "shared" }, appear)
         .catch((error) => reject(new PaxosError("Refused", error.message)));
     });
