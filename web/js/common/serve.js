@@ -1,6 +1,7 @@
 // `election.serve`, and the caller's side of it. `types/serve.d.ts` documents both.
 
 import { PaxosError, ignore, invalid, messageOf, throwUncaught } from "./errors.js";
+import { interruptible } from "./interruptions.js";
 import { anySignal } from "./signals.js";
 import { after, sleep } from "./sleep.js";
 import { unlessAborted } from "./waiting.js";
@@ -110,13 +111,16 @@ export class Server {
     const slow = after(SLOW_START, () =>
       warn(`calls to the leader of "${name}" wait until onLead has finished: pass long work as the option work`),
     );
+    // A drain aborts `held.signal` too, but the member still leads.
+    const isDeposed = () => held.signal.aborted && !drain.signal.aborted;
     let working;
     try {
       await unlessAborted(run(onLead), signal).finally(() => clearTimeout(slow));
       if (work && !signal.aborted) working = run(work);
       for await (const request of this.#host.requests(held, signal)) {
         if (signal.aborted) return void request.answer({ [LOST]: true }).catch(ignore);
-        const handle = () => handler(request.data, leadership);
+        const compute = () => handler(request.data, leadership);
+        const handle = () => interruptible(compute, { [LOST]: true }, signal, isDeposed);
         const answered = drain.call(held, () => answer(request, handle, abandoned.signal));
         if (!concurrent) await unlessAborted(answered, signal);
       }

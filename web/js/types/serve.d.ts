@@ -3,7 +3,11 @@ import type { CallOptions, Held, Milliseconds, TimedOptions } from "./cluster.js
 /** The leadership under which `serve` runs. Its `signal` is aborted when that ends, also by `release`, or is to end. */
 export type Leading = Pick<Held, "fencingToken" | "signal" | "release">;
 
-/** Its result, or its error, is the answer to `election.call`. */
+/**
+ * Its result, or its error, is the answer to `election.call`. Errors that are due to the end of the leadership count as
+ * a lost leader instead: any error after a loss, and after a drain, release or stop an `AbortError`, the reason of
+ * `leading.signal`, or an error with one of these as its `cause`. So do requests that fail because the page unloads.
+ */
 export type Handler<R = any> = (request: R, leading: Leading) => unknown;
 
 /** For `serve`. `signal` stops it. */
