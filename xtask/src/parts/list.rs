@@ -184,6 +184,11 @@ fn browsers(name: &'static str, run: Run) -> Part {
     npm(name, run).needs(&[Tools(BROWSERS)])
 }
 
+/// A part that drives a browser from Node.
+fn chromium(name: &'static str, run: Run) -> Part {
+    web(name, run).needs(&[Tools(BROWSERS)]).after(&["build/examples"])
+}
+
 fn javascript() -> Vec<Part> {
     let node = |name, run| web(name, run).after(&["build/examples"]).queue(Queue::Waiting);
     vec![
@@ -199,6 +204,7 @@ fn javascript() -> Vec<Part> {
         npm("npm/workerd", || Subset::Workerd.run(Tier::Default)),
         npm("previous/workerd", || Suite::of(PREVIOUS)?.workerd()).needs(&[Commit(PREVIOUS)]),
         browsers("npm/tabs", || Subset::Tabs.run(Tier::Default)),
+        chromium("npm/chromium", node::chromium),
         browsers("npm/devices", || Subset::Devices.run(Tier::Default)).needs(NAMESPACES),
         browsers("npm/readme", || Subset::Readme.run(Tier::Default)).needs(NAMESPACES),
         browsers("npm/mixed", || Subset::Mixed.run(Tier::Default))
@@ -246,6 +252,7 @@ fn long() -> Vec<Part> {
         npm("long/next", node::next),
         npm("long/workerd", || Subset::Workerd.run(Tier::Long)),
         browsers("long/tabs", || Subset::Tabs.run(Tier::Long)),
+        chromium("long/random-tabs", node::random_tabs),
         browsers("long/devices", || Subset::Devices.run(Tier::Long))
             .needs(NAMESPACES)
             .needs(&[Tools(&[COTURN])]),

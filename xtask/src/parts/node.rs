@@ -5,8 +5,11 @@ use std::process::Command;
 
 use super::{known_failures, nextest};
 use crate::files::failed;
-use crate::run::{command, root};
-use crate::tools::NODE;
+use crate::run::{all_errors, command, root};
+use crate::tools::{self, NODE};
+
+/// The tests in this directory need a browser.
+const BROWSER: &str = "web/tests/browser";
 
 pub(super) fn test() -> Result<(), String> {
     known_failures::run(&mut tests(&files(root())?)?, known_failures::in_tap, &[])
@@ -16,6 +19,26 @@ pub(super) fn test() -> Result<(), String> {
 pub(super) fn rolling_restarts() -> Result<(), String> {
     let mut node = tests(&[root().join("web/tests/instances/rolling.test.mjs")])?;
     known_failures::run(node.env("PAXOSKV_TEST_RESTARTS", "30"), known_failures::in_tap, &[])
+}
+
+/// The tests that drive Chromium, one file at a time.
+pub(super) fn chromium() -> Result<(), String> {
+    all_errors(files_at(root().join(BROWSER))?.into_iter().map(|file| in_chromium(file, &[])))
+}
+
+/// 2,000 random events on each entry, of which CI runs a sample. They are divided, because a file has a time limit.
+pub(super) fn random_tabs() -> Result<(), String> {
+    all_errors((0..40).step_by(2).map(|seed: u32| {
+        let seed = seed.to_string();
+        let variables = [("PAXOSKV_TEST_SEED", seed.as_str()), ("PAXOSKV_TEST_EVENTS", "100")];
+        in_chromium(root().join(BROWSER).join("random.test.mjs"), &variables)
+    }))
+}
+
+fn in_chromium(file: PathBuf, variables: &[(&str, &str)]) -> Result<(), String> {
+    let mut node = tests(&[file])?;
+    node.env("PATH", tools::path()?).envs(variables.iter().copied());
+    known_failures::run(&mut node, known_failures::in_tap, &[])
 }
 
 /// Servers that Next.js has built, with both of its bundlers.
@@ -36,9 +59,11 @@ pub(super) fn tests(files: &[PathBuf]) -> Result<Command, String> {
     Ok(node)
 }
 
-/// The test files of a source tree, except those for workerd.
+/// The test files of a source tree, except those for workerd and browsers.
 pub(super) fn files(tree: &Path) -> Result<Vec<PathBuf>, String> {
-    files_at(tree.join("web/tests"))
+    let mut files = files_at(tree.join("web/tests"))?;
+    files.retain(|file| !file.starts_with(tree.join(BROWSER)));
+    Ok(files)
 }
 
 fn files_at(path: PathBuf) -> Result<Vec<PathBuf>, String> {
