@@ -117,8 +117,8 @@ export interface EraseOptions extends KeyOptions {
 /** For `lock` and `campaign`. */
 export interface HoldOptions extends CallOptions {
   /**
-   * How long the claim lasts after each renewal. Defaults to 10 s, and is clamped to between 1 s and 1 hour. Browsers
-   * run the timers of hidden pages once a minute, so those need more.
+   * How long the claim lasts after each renewal. Defaults to 10 s, and is clamped to between 1 s and 1 hour. The timers
+   * of a hidden page can be a second late, so it needs several seconds.
    */
   ttl?: Milliseconds | undefined;
   /**

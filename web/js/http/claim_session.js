@@ -7,6 +7,7 @@ import { now } from "./expiry.js";
 import { FALLBACK, Opener } from "./opener.js";
 import { HttpError, either, isAbsent, isTransient, isUnknownParameter } from "./request.js";
 import { renew } from "./session.js";
+import { every } from "./timers.js";
 
 /**
  * @typedef {import("./nodes.js").Nodes} Nodes
@@ -83,12 +84,12 @@ async function sendRenewing(nodes, { id, ttl }, signal, send) {
     if (renewed.sent.steady > sent.steady) sent = renewed.sent;
   };
   // The node reports a session that has ended, and an outage does not count towards its TTL.
-  const timer = setInterval(() => renewOnce().catch(() => {}), ttl / 4);
+  const stopRenewing = every(ttl / 4, () => renewOnce().catch(() => {}));
   try {
     const grant = await send({ session: id, request: "own", renew: "false" });
     return { ...grant, sent };
   } finally {
-    clearInterval(timer);
+    stopRenewing();
     answered.abort();
   }
 }

@@ -4,6 +4,7 @@
 // expired as soon as either clock says so.
 
 import { checkOnRead } from "../common/checked_signal.js";
+import { once } from "./timers.js";
 
 /** The longest wait between two checks, in milliseconds: the abort event comes this soon after the machine wakes. */
 const POLL = 1000;
@@ -23,8 +24,8 @@ export class Expiry {
   /** @type {Moment | undefined} When the latest confirmed renewal was sent; unset while the lease is not timed. */
   #since;
   #isStopped = false;
-  /** @type {ReturnType<typeof setTimeout> | undefined} */
-  #timer;
+  /** @type {(() => void) | undefined} */
+  #cancelTimer;
 
   /**
    * @param {number} ttl In milliseconds.
@@ -50,15 +51,15 @@ export class Expiry {
   /** Stops timing the lease, and leaves the signal as it is. */
   stop() {
     this.#isStopped = true;
-    clearTimeout(this.#timer);
+    this.#cancelTimer?.();
   }
 
   #check() {
     if (this.#isStopped || !this.#since) return;
     const { steady, wall } = now();
     const left = this.#ttl - Math.max(steady - this.#since.steady, wall - this.#since.wall);
-    clearTimeout(this.#timer);
+    this.#cancelTimer?.();
     if (left <= 0) this.expire();
-    else this.#timer = setTimeout(() => this.#check(), Math.min(left, POLL));
+    else this.#cancelTimer = once(Math.min(left, POLL), () => this.#check());
   }
 }

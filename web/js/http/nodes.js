@@ -14,6 +14,7 @@ import { Contact, TRUSTED } from "./contact.js";
 import { now } from "./expiry.js";
 import { CLUSTER_ID, Identity, MixedClusters } from "./identity.js";
 import { HttpError, attempt, either, isAbsent, isTransient } from "./request.js";
+import { every, once } from "./timers.js";
 import { Codec } from "./values.js";
 
 /** @typedef {import("./request.js").Request} Request */
@@ -195,14 +196,15 @@ export class Nodes {
     const [count, done, absentAt] = [this.#addresses.length, new AbortController(), new Set()];
     const signal = either(request.signal, done.signal);
     let failure = new HttpError({ code: "Timeout", detail: "no node answered in time" });
-    /** @type {ReturnType<typeof setTimeout>[]} The time limit and the next attempt. */
-    const timers = [];
+    /** @type {ReturnType<typeof setTimeout> | undefined} For the time limit. */
+    let timer;
+    let cancelNext = () => {};
     const silent = new Set(this.#addresses.keys());
     let [tries, isLate] = [0, false];
     return new Promise((resolve, reject) => {
       const schedule = (/** @type {number} */ delay) => {
-        clearTimeout(timers[1]);
-        if (!signal.aborted) timers[1] = setTimeout(start, delay);
+        cancelNext();
+        if (!signal.aborted) cancelNext = once(delay, start);
       };
       const start = async () => {
         const [at, sent] = [(first + tries++) % count, now()];
@@ -224,13 +226,14 @@ export class Nodes {
       signal.addEventListener("abort", () => reject(signal.reason), { once: true });
       const expire = () => {
         isLate = true;
-        if (silent.size > 0 && mayOverrun?.()) timers[0] = after(RETRY, expire);
+        if (silent.size > 0 && mayOverrun?.()) timer = after(RETRY, expire);
         else reject(Object.assign(failure, { outcomeUnknown: true }));
       };
-      timers[0] = after(limit, expire);
+      timer = after(limit, expire);
       start();
     }).finally(() => {
-      timers.forEach((timer) => clearTimeout(timer));
+      clearTimeout(timer);
+      cancelNext();
       done.abort();
     });
   }
@@ -328,14 +331,14 @@ export class Nodes {
     const at = this.#addresses.indexOf(address);
     if (this.#addresses.length === 1 || signal.aborted) return;
     let isChecking = false;
-    const timer = setInterval(async () => {
+    const stop = every(TRUSTED, async () => {
       if (isChecking || (at === this.#current && performance.now() < this.#trustedUntil)) return;
       isChecking = true;
       const ready = await this.#ready(at, Infinity, signal).catch(() => undefined);
       isChecking = false;
       if ((ready ?? at) !== at && !signal.aborted) abandon();
-    }, TRUSTED);
-    signal.addEventListener("abort", () => clearInterval(timer), { once: true });
+    });
+    signal.addEventListener("abort", stop, { once: true });
   }
 
   /**

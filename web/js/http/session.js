@@ -7,6 +7,7 @@ import { GRACE, LONGEST, PATIENCE, backoff, hasTimeToRetry } from "./call.js";
 import { Expiry } from "./expiry.js";
 import { lacking } from "./options.js";
 import { HttpError, ignoreAbsent, isAbsent, query, time, warnOfCallersInput } from "./request.js";
+import { once } from "./timers.js";
 
 /**
  * @typedef {import("./nodes.js").Nodes} Nodes
@@ -113,8 +114,8 @@ export const resume = async (nodes, id, options) =>
 export class Renewals {
   #nodes;
   #stopped = new AbortController();
-  /** @type {ReturnType<typeof setTimeout> | undefined} */
-  #timer;
+  /** @type {(() => void) | undefined} */
+  #cancelTimer;
 
   /**
    * @param {Nodes} nodes
@@ -134,7 +135,7 @@ export class Renewals {
   }
 
   stop() {
-    clearTimeout(this.#timer);
+    this.#cancelTimer?.();
     this.#stopped.abort();
     this.expiry.stop();
   }
@@ -142,7 +143,7 @@ export class Renewals {
   /** @param {number} last When the previous renewal was sent, by the steady clock. */
   #schedule(last) {
     if (this.#stopped.signal.aborted) return;
-    this.#timer = setTimeout(() => this.#renew(), Math.max(0, last + this.ttl / 4 - performance.now()));
+    this.#cancelTimer = once(Math.max(0, last + this.ttl / 4 - performance.now()), () => this.#renew());
   }
 
   async #renew() {
