@@ -2,6 +2,7 @@
 //
 // A press swaps the version that the player saw. So one press wins, and a delayed one cannot win a later round.
 
+import { drawBuzzerKey } from "./buzzer_key.js";
 import { BUZZER_BUCKET } from "./config.js";
 import { $, each, el, isUsable, setText, setUsable } from "./dom.js";
 import { hue } from "./names.js";
@@ -26,8 +27,11 @@ export class Buzzer {
   /** @type {Peers | null} */
   #peers = null;
   #hasQuorum = true;
+  #onChange;
 
-  constructor() {
+  /** @param {() => void} onChange Called when the key has changed. */
+  constructor(onChange) {
+    this.#onChange = onChange;
     /** @type {(id: string, next: () => object) => void} */
     const onPress = (id, next) => element(id).addEventListener("click", () => isUsable($(id)) && this.#write(next()));
     onPress("buzz", () => ({ round: this.#game.round, winner: this.#peers?.me }));
@@ -43,6 +47,8 @@ export class Buzzer {
     };
     await each(cluster.watch(KEY, { ...IN_BUCKET, onQuorum }), signal, (/** @type {State} */ state) => {
       this.#state = state;
+      drawBuzzerKey(KEY, state);
+      this.#onChange();
       this.#draw();
     });
   }

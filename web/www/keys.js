@@ -73,9 +73,10 @@ export class Keys {
     this.#list();
   }
 
-  /** Some names of tabs have changed. */
+  /** Some names of tabs, or the buzzer's key, have changed. */
   redraw() {
     for (const row of this.#rows.values()) this.#draw(row);
+    this.#count();
   }
 
   #key() {
@@ -219,7 +220,10 @@ export class Keys {
     const bucket = this.#bucket();
     const where = bucket ? ` in bucket ${bucket}` : "";
     const full = this.#rows.size >= ROWS ? ", more are not shown" : "";
-    setText($("keys-count"), `${this.#live || "No"} ${this.#live === 1 ? "key" : "keys"}${where}${full}`);
+    const buzzer = $("buzzer-key");
+    buzzer.hidden = Boolean(bucket || $("prefix").value);
+    const live = this.#live + (buzzer.hidden ? 0 : buzzer.childElementCount);
+    setText($("keys-count"), `${live || "No"} ${live === 1 ? "key" : "keys"}${where}${full}`);
   }
 
   /** Logs a change. A burst becomes a few lines and a number. */

@@ -19,7 +19,7 @@ import { Watch } from "./watch.js";
 
 const asked = settings();
 const room = HOST === "device" ? new RoomPanel(draw) : null;
-const buzzer = new Buzzer();
+const buzzer = new Buzzer(() => keys.redraw());
 const latency = new Latency();
 const watch = new Watch();
 const locks = new LocksPanel();
