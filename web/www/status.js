@@ -7,8 +7,14 @@ import { log } from "./timeline.js";
 
 /** @typedef {{ clusterSize: number, quorum: boolean, seats: { seat: number, state: string }[] }} Status */
 
-/** The kind of event for a lost seat or quorum. Among tabs, that is part of every handover. */
-const LOSS = HOST === "node" ? "wrong" : "cluster";
+/** The kind of event for a lost quorum. Among tabs, that can be part of a handover. */
+const LOSS = HOST === "node" ? "wrong" : "notice";
+
+/** A seat that moves to another tab looks lost for a moment. A loss is logged after this long, in milliseconds. */
+const HANDOVER = HOST === "node" ? 0 : 3000;
+
+/** @type {Map<number, ReturnType<typeof setTimeout>>} By seat, the timer that logs its loss. */
+const losses = new Map();
 
 /** @param {Status} status */
 const count = ({ seats, clusterSize }) => `${seats.filter(isUp).length} of ${clusterSize}`;
@@ -27,9 +33,13 @@ export function showQuorum(status) {
 export function logChanges(before, now) {
   for (const seat of now.seats) {
     const was = before.seats.find((other) => other.seat === seat.seat);
-    if (["self", "waiting"].includes(seat.state) || !was || isUp(was) === isUp(seat)) continue;
-    const became = isUp(seat) ? " is taken" : seat.state === "lost" ? " is not responding" : " is free";
-    log(seat.state === "lost" ? LOSS : "cluster", "Seat ", strong(String(seat.seat)), became);
+    if (seat.state === "waiting") continue;
+    if (seat.state !== "lost") clearTimeout(losses.get(seat.seat));
+    if (seat.state === "self" || !was || isUp(was) === isUp(seat)) continue;
+    /** @type {(kind: string, became: string) => void} */
+    const report = (kind, became) => log(kind, "Seat ", strong(String(seat.seat)), became);
+    if (seat.state === "lost") losses.set(seat.seat, setTimeout(report, HANDOVER, "wrong", " is not responding"));
+    else report("cluster", isUp(seat) ? " is taken" : " is free");
   }
   if (quorumWord(before) === quorumWord(now)) return;
   if (isSyncing(now)) return log("cluster", "The seats are connected, and sync before they vote");

@@ -9,7 +9,7 @@ const ERRORS = 20;
 const time = () =>
   new Date().toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", second: "2-digit", hour12: false });
 
-/** One line of the timeline. Its kind is one of: cluster, key, call, lock, lead, wrong. */
+/** One line of the timeline. Its kind is one of: cluster, key, call, lock, lead, notice, wrong. */
 export function log(kind, ...parts) {
   const list = $("timeline");
   const at = time();
