@@ -18,6 +18,7 @@ import { isUp } from "./seats.js";
  * @property {number} cluster_size
  * @property {boolean} quorum
  * @property {Seat[]} seats
+ * @property {string[][]} [addresses] Those of each item of `seats`.
  * @property {number[]} [not_voting]
  * @property {number} [store_bytes]
  * @property {number} [quota_bytes]
@@ -47,7 +48,7 @@ export function showHealth(check, advice) {
   else showVerdict("ok", "Healthy", advice);
   setText($("health-time"), `Updated at ${reportedAt}`);
   $("health")?.setAttribute("data-report", "current");
-  redraw("health-seats", check.seats.map((seat) => seatRow(seat, check)));
+  redraw("health-seats", check.seats.flatMap((seat, at) => [seatRow(seat, check), ...addressRows(check, at)]));
   redraw("findings", check.findings.map(findingItem));
   showStore(check);
 }
@@ -89,6 +90,19 @@ function seatRow(seat, check) {
     el("td", { class: "lag" }, lagOf(seat, check)),
     el("td", { class: "path" }, linkOf(seat)),
   );
+}
+
+/**
+ * A row of its own, because an address can be as wide as the table.
+ *
+ * @param {Check} check
+ * @param {number} at The seat's index.
+ */
+function addressRows({ addresses }, at) {
+  const [first, ...others] = addresses?.[at] ?? [];
+  if (!first) return [];
+  const more = others.length ? el("span", { title: others.join("\n") }, ` and ${others.length} more`) : null;
+  return [el("tr", { class: "address" }, el("td"), el("td", { colspan: 4 }, code(first), more))];
 }
 
 /**
