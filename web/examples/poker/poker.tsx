@@ -53,8 +53,10 @@ function Game({ room, name, rename }: Player & { rename: () => void }) {
   return stories && (
     <>
       <ul className="players" aria-label="Players">
-        {players?.map(({ memberId: id, value }, index) => (
-          <li key={id} style={{ "--index": index } as CSSProperties}>{value}{id === host && " (host)"}</li>
+        {players?.map(({ memberId: id, value, isSelf }, index) => (
+          <li key={id} aria-current={isSelf} style={{ "--index": index } as CSSProperties}>
+            {value}{id === host && " (host)"}
+          </li>
         ))}
       </ul>
       <Invite rename={rename} />
@@ -108,7 +110,9 @@ function Round({ id, story, room, name, isHost }: Player & { id: string; story: 
         </div>
       )}
       <ul className="votes" aria-label="Votes">
-        {votes.map(({ key, value }) => <li key={key}><b>{story.revealed ? value.card : "✓"}</b> {value.name}</li>)}
+        {votes.map(({ key, value }) => (
+          <li key={key} aria-current={key === myKey}><b>{story.revealed ? value.card : "✓"}</b> {value.name}</li>
+        ))}
       </ul>
       {story.revealed && <output>{votes.length ? `Average: ${Math.round(average * 10) / 10}` : "No votes"}</output>}
       {isHost && !story.revealed && <button onClick={() => room.set(id, { ...story, revealed: true })}>Reveal</button>}
