@@ -1,6 +1,7 @@
 // Databases and transactions of IndexedDB, as promises.
 
 import { describe, ignore, lacks } from "../common/errors.js";
+import { isStall, unlessStalled } from "../common/stall.js";
 
 /** Why a database cannot be used any more. Safari closes databases while the device sleeps; all browsers do when the site's data are deleted. */
 export const DELETED = "it was deleted";
@@ -28,6 +29,15 @@ export function result(request) {
   });
 }
 
+/** The connection that a request opens. One that comes too late is closed, or it would block other tabs. */
+export function opened(request) {
+  const opening = result(request);
+  return unlessStalled(opening).catch((error) => {
+    if (isStall(error)) opening.then((database) => database.close(), ignore);
+    throw error;
+  });
+}
+
 export class Database {
   /** Why it is not open any more, if it is not. */
   end;
@@ -51,7 +61,7 @@ export class Database {
       const request = indexedDB.open(name, version);
       request.onblocked = () => console.warn("paxoskv: a hung tab of an older release blocks the database: reload or close it");
       request.onupgradeneeded = () => ((upgrade = request.transaction), make(request.result, upgrade));
-      this.#database = await result(request);
+      this.#database = await opened(request);
     } catch (error) {
       if (error?.name === "VersionError") this.end ??= NEWER;
       throw failed(upgrade?.error ?? error);
@@ -100,9 +110,8 @@ export class Database {
       this.#transactions.add(transaction);
       const done = completion(transaction);
       const stores = Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)]));
-      const outcome = await work(stores, () => transaction.commit?.());
-      await done;
-      return outcome;
+      const working = Promise.resolve(work(stores, () => transaction.commit?.()));
+      return await unlessStalled(working.then((outcome) => done.then(() => outcome)));
     } catch (error) {
       abort(transaction);
       // Safari can lose a connection without a `close` event.

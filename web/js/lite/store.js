@@ -3,11 +3,14 @@
 
 import { PaxosError, dataCleared, ignore, invalid } from "../common/errors.js";
 import { sleep } from "../common/sleep.js";
+import { isStall, unlessStalled } from "../common/stall.js";
 
 /** @typedef {import("./mutable.js").Stored | undefined} Stored */
 
 const STORE = "keys";
 const ATTEMPTS = 4;
+/** The pause between rounds of attempts to replace a connection that the browser has closed, in milliseconds. */
+const RECONNECT = 200;
 
 /** @param {unknown} error */
 const failed = (error) => new PaxosError("Storage", `the store failed: ${error}`);
@@ -16,6 +19,8 @@ export class Store {
   #tab;
   /** @type {Promise<IDBDatabase> | undefined} */
   #connection;
+  /** @type {Promise<IDBDatabase> | undefined} The same, unless it stalls. */
+  #opened;
   /** @type {string | undefined} The names of the object stores, which identify the database. */
   identity;
 
@@ -27,7 +32,14 @@ export class Store {
 
   /** Connects, unless it is connected. The tab leaves if its database was deleted, because tokens restart then. */
   open() {
-    return (this.#connection ??= new Promise((resolve, reject) => {
+    return (this.#opened ??= unlessStalled((this.#connection = this.#connect())).catch((error) => {
+      throw isStall(error) ? Object.assign(failed(error), { cause: error }) : error;
+    }));
+  }
+
+  /** @returns {Promise<IDBDatabase>} */
+  #connect() {
+    return new Promise((resolve, reject) => {
       const request = indexedDB.open(this.#tab.scope);
       const leave = () => this.#tab.leave(dataCleared("the site's data was deleted"));
       request.onerror = () => reject(failed(request.error));
@@ -40,16 +52,20 @@ export class Store {
         const identity = String([...request.result.objectStoreNames]);
         if (identity !== (this.identity ??= identity)) leave();
         request.result.onversionchange = leave;
-        // Any read reconnects, and so finds out whether the data is still there.
-        request.result.onclose = () => this.transact(STORE).catch(ignore);
+        request.result.onclose = () => this.#reconnect().catch(ignore);
         resolve(request.result);
       };
-    }));
+    });
+  }
+
+  /** Any read reconnects, and so finds out whether the data is still there. Reads fail during a clearing. */
+  async #reconnect() {
+    while (!(await this.transact(STORE).catch(ignore))) await sleep(RECONNECT, this.#tab.over);
   }
 
   #close() {
     this.#connection?.then((database) => database.close()).catch(ignore);
-    this.#connection = undefined;
+    this.#connection = this.#opened = undefined;
   }
 
   /**
@@ -65,12 +81,15 @@ export class Store {
       this.#tab.over.throwIfAborted();
       const reading = new AbortController();
       try {
-        return await this.#attempt(await this.open(), id, next, reading);
+        return await unlessStalled(this.#attempt(await this.open(), id, next, reading));
       } catch (error) {
         // A write may have been committed before the connection was lost, so only reads are repeated.
         const isFinal = reading.signal.aborted || attempt === ATTEMPTS;
-        if (isFinal) throw error instanceof PaxosError ? error : failed(error);
-        this.#close();
+        const hasStalled = isStall(error) || isStall(Object(error).cause);
+        if (hasStalled || !isFinal) this.#close();
+        // Only an open connection notices a clearing.
+        if (hasStalled && !this.#tab.over.aborted) this.open().catch(ignore);
+        if (hasStalled || isFinal) throw error instanceof PaxosError ? error : failed(error);
       } finally {
         reading.abort();
       }
@@ -82,7 +101,7 @@ export class Store {
    * @param {IDBDatabase} database
    * @param {IDBValidKey} id
    * @param {((record: Stored) => Stored) | undefined} next
-   * @param {AbortController} reading Aborted once the record has been read.
+   * @param {AbortController} reading Aborted once the record has been read, or the caller has given up.
    */
   #attempt(database, id, next, reading) {
     return new Promise((resolve, reject) => {
@@ -94,14 +113,18 @@ export class Store {
       else this.#tab.frozen.addEventListener("abort", () => transaction.abort(), { signal: reading.signal });
       // Firefox completes a committed transaction even if its write failed.
       transaction.onabort = transaction.onerror = ({ target }) => reject(/** @type {IDBRequest} */ (target).error);
+      // Chromium reads a large value from a file, and may deliver it after a committed transaction has completed.
+      const ended = new Promise((end) => ["complete", "abort"].map((type) => transaction.addEventListener(type, end)));
       request.onsuccess = () => {
+        if (reading.signal.aborted) return;
         reading.abort();
         // Other tabs would not be notified of the change.
         if (this.#tab.over.aborted) return reject(this.#tab.over.reason);
         const record = next?.(request.result);
         if (!record) {
           // The caller may show a dialog, during which an open transaction would block all other tabs.
-          transaction.oncomplete = transaction.onabort = () => resolve({ record: request.result, changed: false });
+          transaction.onabort = null;
+          ended.then(() => resolve({ record: request.result, changed: false }));
           return next && transaction.commit();
         }
         try {

@@ -7,6 +7,7 @@ import { Database, result } from "../browser/database.js";
 import { afterHide, onFreeze } from "../browser/page.js";
 import { concat } from "../common/decode.js";
 import { ignore } from "../common/errors.js";
+import { unlessStalled } from "../common/stall.js";
 import { VERSION } from "./indexed_db.js";
 import { requestCleanup } from "./reserve.js";
 
@@ -94,7 +95,7 @@ async function survey(database, numbers, seals) {
  */
 export async function prune(name, seals, pruned) {
   // Firefox cannot list databases while one of them is half created for lack of space.
-  const all = await indexedDB.databases().catch(() => undefined);
+  const all = await unlessStalled(indexedDB.databases()).catch(() => undefined);
   if (all && !all.some((found) => found.name === name)) return undefined;
   const [database, over] = [new Database(), new AbortController()];
   [onFreeze, afterHide].forEach((listen) => listen(() => database.close(), over.signal));

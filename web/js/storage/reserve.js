@@ -4,6 +4,7 @@
 
 import { Database, result } from "../browser/database.js";
 import { ignore } from "../common/errors.js";
+import { unlessStalled } from "../common/stall.js";
 
 /** The size of the reserve, in bytes. */
 export const RESERVE = 256 << 10;
@@ -100,7 +101,7 @@ export async function compact(cluster) {
   const name = `paxoskv/${cluster}/scratch`;
   (await new Database().open(name, 1, ignore)).close();
   const request = indexedDB.deleteDatabase(name);
-  await new Promise((done) => (request.onsuccess = request.onerror = request.onblocked = done));
+  await unlessStalled(new Promise((done) => (request.onsuccess = request.onerror = request.onblocked = done)));
 }
 
 /**

@@ -3,6 +3,7 @@
 import { ignore } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
 import { sleep as pause } from "../common/sleep.js";
+import { unlessStalled } from "../common/stall.js";
 import { unlessAborted } from "../common/waiting.js";
 import { seatsUpTo } from "../member/plan.js";
 
@@ -108,7 +109,7 @@ const find = (seats, wanted) => seats.find(({ seat }) => seat === wanted);
 
 /** The seats whose stores this browser has. */
 async function seatsBefore(cluster) {
-  const databases = (await globalThis.indexedDB?.databases?.()) ?? [];
+  const databases = (await unlessStalled(Promise.resolve(globalThis.indexedDB?.databases?.()))) ?? [];
   const start = `paxoskv/${cluster}/`;
   return databases.flatMap(({ name }) => (name?.startsWith(start) ? [Number(name.slice(start.length))] : [])).filter(Number.isInteger);
 }

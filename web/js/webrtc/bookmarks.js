@@ -4,8 +4,9 @@
 // A bookmark is an empty database, which `deleteRoom` deletes with the room's others. Its name holds the ticket, sealed
 // for the family, so that the site's data alone still opens no room.
 
-import { result } from "../browser/database.js";
+import { opened } from "../browser/database.js";
 import { acquire } from "../browser/web_locks.js";
+import { unlessStalled } from "../common/stall.js";
 import { seal, toHex, unseal } from "./family.js";
 import { readTicket } from "./ticket.js";
 
@@ -15,7 +16,7 @@ const NAME = /^paxoskv\/room-\w+\/bookmark\/(\w+)$/;
 
 /** @type {(ticket: Ticket) => Promise<Ticket[]>} Those of this ticket's family. */
 export async function readBookmarks(ticket) {
-  const all = (await indexedDB.databases()).flatMap(({ name = "" }) => NAME.exec(name)?.[1] ?? []);
+  const all = (await unlessStalled(indexedDB.databases())).flatMap(({ name = "" }) => NAME.exec(name)?.[1] ?? []);
   /** @param {string} hex */
   const open = (hex) => unseal(ticket, Uint8Array.from(hex.match(/../g) ?? [], (byte) => parseInt(byte, 16)));
   return (await Promise.all(all.map((hex) => open(hex).then(readTicket).catch(() => [])))).flat();
@@ -28,7 +29,7 @@ export async function addBookmark(ticket) {
   try {
     if ((await readBookmarks(ticket)).some(({ name }) => name === ticket.name)) return;
     const sealed = toHex(await seal(ticket, ticket.text));
-    (await result(indexedDB.open(`paxoskv/${ticket.name}/bookmark/${sealed}`))).close();
+    (await opened(indexedDB.open(`paxoskv/${ticket.name}/bookmark/${sealed}`))).close();
   } finally {
     lock?.release();
   }

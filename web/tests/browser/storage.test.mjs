@@ -1,0 +1,67 @@
+// No call waits for ever for an event of IndexedDB.
+
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+
+import { ENTRIES, TIMEOUT, launch, open, serve } from "./setup.mjs";
+
+const browser = await launch();
+after(() => browser.close());
+
+for (const entry of Object.keys(ENTRIES)) {
+  test(`${entry}: large values can be read after the quota has refused one`, async (t) => {
+    const origin = await serve(t);
+    const page = await open(t, browser, origin, entry);
+    await (await page.createCDPSession()).send("Storage.overrideQuotaForOrigin", { origin, quotaSize: 3e6 });
+    const refusal = await page.evaluate(async (defaultTimeout) => {
+      const cluster = await globalThis.paxoskv.join("app", { defaultTimeout });
+      const value = () => Array.from({ length: 2 }, () => crypto.getRandomValues(new Uint8Array(50_000)));
+      let code;
+      for (let key = 0; !code; key++) await cluster.put(key, value()).catch((error) => (code = error.code));
+      // Chromium keeps such a value in a file, and sometimes delivers it after its transaction has completed.
+      for (let read = 0; read < 100; read++) await cluster.get(0);
+      return code;
+    }, TIMEOUT);
+    assert.equal(refusal, "Storage");
+  });
+}
+
+/** Runs in a page. Makes five minutes pass at once for the transactions that follow, whose outcome is never reported. */
+function swallowOutcomes() {
+  const [{ setInterval }, { put }] = [globalThis, IDBObjectStore.prototype];
+  globalThis.setInterval = (tick) => setInterval(() => globalThis.puts > 0 && tick(), 1);
+  globalThis.puts = 0;
+  IDBObjectStore.prototype.put = function (...given) {
+    globalThis.puts += 1;
+    this.transaction.addEventListener("complete", (event) => event.stopImmediatePropagation(), true);
+    return put.apply(this, given);
+  };
+  globalThis.restore = () => void (globalThis.setInterval = setInterval);
+}
+
+test("lite: a write whose outcome is never reported fails, and is not repeated", async (t) => {
+  const page = await open(t, browser, await serve(t), "lite");
+  await page.evaluate(async () => void (globalThis.cluster = await globalThis.paxoskv.join("app")));
+  await page.evaluate(swallowOutcomes);
+  const outcome = await page.evaluate(async (timeout) => {
+    const code = await globalThis.cluster.put("key", 1, { timeout }).catch((error) => error.code);
+    globalThis.restore();
+    // The connection that replaces the silent one may have timed out too.
+    await globalThis.cluster.get("key").catch(() => {});
+    return [code, globalThis.puts, (await globalThis.cluster.get("key")).value];
+  }, TIMEOUT);
+  assert.deepEqual(outcome, ["Storage", 1, 1]);
+});
+
+for (const entry of Object.keys(ENTRIES)) {
+  test(`${entry}: joining fails if a database never opens`, async (t) => {
+    const page = await open(t, browser, await serve(t), entry);
+    const code = await page.evaluate((timeout) => {
+      const { setInterval } = globalThis;
+      globalThis.setInterval = (tick) => setInterval(tick, 1);
+      indexedDB.open = () => ({});
+      return globalThis.paxoskv.join("app", { timeout }).catch((error) => error.code);
+    }, TIMEOUT);
+    assert.equal(code, "Storage");
+  });
+}
