@@ -1,9 +1,10 @@
 // Web Locks. A lock has one holder at most among the tabs, and is free the moment that its holder closes, crashes or goes to another page.
 
 import { describe, ignore, lacks, refused } from "../common/errors.js";
+import { locks } from "../common/lock_manager.js";
 
 function manager() {
-  if (globalThis.navigator?.locks) return navigator.locks;
+  if (locks()) return locks();
   throw refused(
     globalThis.isSecureContext === false
       ? "Web Locks need a secure context (https or localhost)"

@@ -1,5 +1,6 @@
 // Lite and the full builds share neither keys nor locks, so a site that changes its import can have two leaders.
 
+import { locks } from "./lock_manager.js";
 import { warn } from "./warn.js";
 
 /**
@@ -9,7 +10,7 @@ import { warn } from "./warn.js";
  * @param {string} prefix That of the other entry's locks.
  */
 export async function warnIfMixed(name, prefix) {
-  const { held = [] } = await navigator.locks.query();
+  const { held = [] } = await locks().query();
   if (!held.some((lock) => lock.name?.startsWith(prefix))) return;
   const entries = '"paxoskv" and "paxoskv/lite", which share no keys, locks or leaders';
   warn(`tabs use ${JSON.stringify(name)} with both ${entries}: reload the older tabs`);

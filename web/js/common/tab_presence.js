@@ -4,6 +4,7 @@
 // no list, and the browser removes a tab that crashes. A channel tells watchers of new locks.
 
 import { PaxosError, ignore } from "./errors.js";
+import { locks } from "./lock_manager.js";
 import { pack, unpack } from "./presence_values.js";
 import { anySignal } from "./signals.js";
 import { firstAborted, onAbort } from "./waiting.js";
@@ -110,7 +111,7 @@ export class TabPresence {
     const lock = this.#prefix + JSON.stringify([memberId, ++this.#sequence, address.id, this.#value]);
     /** @type {() => void} */
     const release = await new Promise((granted, failed) => {
-      navigator.locks.request(lock, () => /** @type {Promise<void>} */ (new Promise(granted))).catch(failed);
+      locks().request(lock, () => /** @type {Promise<void>} */ (new Promise(granted))).catch(failed);
     });
     this.#release();
     this.#release = release;
@@ -130,7 +131,7 @@ export class TabPresence {
 
   /** @returns {Promise<Entry[]>} Each member's latest. Watchers hold these locks too for a moment, but shared. */
   async #entries() {
-    const { held = [] } = await navigator.locks.query();
+    const { held = [] } = await locks().query();
     const entries = held.flatMap(({ name: lock = "", mode }) => {
       if (mode === "shared" || !lock.startsWith(this.#prefix)) return [];
       const [memberId, sequence, id, value] = JSON.parse(lock.slice(this.#prefix.length));
@@ -156,7 +157,7 @@ export class TabPresence {
       const [signal, wake] = [anySignal(over, changed.signal), () => changed.abort()];
       channel.onmessage = wake;
       const entries = await this.#entries();
-      for (const { lock } of entries) navigator.locks.request(lock, { mode: "shared", signal }, wake).catch(ignore);
+      for (const { lock } of entries) locks().request(lock, { mode: "shared", signal }, wake).catch(ignore);
       const members = this.#show(entries);
       const version = JSON.stringify(members.map(({ id, value }) => [id, pack(value)]));
       if (version !== shown) yield members;

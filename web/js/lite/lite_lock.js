@@ -1,6 +1,7 @@
 // A Web Lock that a tab has, or waits for, for "paxoskv/lite".
 
 import { PaxosError, ignore } from "../common/errors.js";
+import { locks } from "../common/lock_manager.js";
 import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
 import { firstAborted as aborted, onAbort } from "../common/waiting.js";
@@ -56,7 +57,7 @@ export class Hold {
   /** Takes the lock by force, and ends the sessions of its holders, which may hang. */
   async #steal() {
     await this.#request({ steal: true });
-    const { held } = await navigator.locks.query();
+    const { held } = await locks().query();
     for (const { name } of held) {
       this.lost.throwIfAborted();
       if (name.startsWith(this.#tab.presence("")) && name.endsWith(this.#suffix) && !name.endsWith(this.session)) {
@@ -97,9 +98,9 @@ export class Hold {
         if (!has) return resolve(false);
         // Nested, so that the session ends before the next holder starts.
         const keep = () => (resolve(true), aborted(this.ended));
-        return navigator.locks.request(this.#tab.presence(this.session), { signal: this.ended }, keep);
+        return locks().request(this.#tab.presence(this.session), { signal: this.ended }, keep);
       };
-      this.#released = navigator.locks.request(`${this.#tab.scope}/${this.#name}`, how, hold).catch((error) => {
+      this.#released = locks().request(`${this.#tab.scope}/${this.#name}`, how, hold).catch((error) => {
         if (has) this.#lose();
         reject(this.lost.reason ?? error);
       });
@@ -117,7 +118,7 @@ export class Hold {
       if (missed < PINGS || waited.aborted) continue;
       // One tab at a time takes it, and has it when the others ask again.
       const take = (lock) => lock && missed >= PINGS && !waited.aborted && (hangs.abort(), sleep(1_000));
-      await navigator.locks.request(`${this.#tab.scope}/thief/${this.#name}`, { ifAvailable: true }, take);
+      await locks().request(`${this.#tab.scope}/thief/${this.#name}`, { ifAvailable: true }, take);
     }
   }
 }

@@ -2,11 +2,12 @@
 // the only one. `tabs/membership.js` does the same for the full builds, whose members cannot share a handle.
 
 import { DISPOSE } from "../common/dispose.js";
-import { PaxosError, ignore, throwUncaught } from "../common/errors.js";
+import { PaxosError, ignore } from "../common/errors.js";
+import { compareLocks, renewLocks } from "../common/lock_manager.js";
+import { Rejoin } from "../common/rejoin.js";
 import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
-import { warn } from "../common/warn.js";
 import { Tab } from "./lite_tab.js";
 import { revisionsLock } from "./mutable.js";
 import { Store } from "./store.js";
@@ -14,9 +15,8 @@ import { Store } from "./store.js";
 /** @typedef {{ timeout?: number, signal?: AbortSignal }} Limits */
 /** @typedef {{ rejoin?: boolean, onCleared?: () => unknown, throwOnLeave?: boolean }} Options */
 
-/** The first and the longest pause before joining again, in milliseconds. */
-const FIRST_PAUSE = 50;
-const LONGEST_PAUSE = 5_000;
+/** The pause before joining again, in milliseconds. */
+const DELAY = 50;
 
 const left = () => new PaxosError("Closed", "this tab has left");
 
@@ -46,6 +46,15 @@ async function within({ signal, timeout = Infinity }, ended, work) {
   }
 }
 
+/** @type {(tab: Tab, store: Store) => Promise<void>} */
+async function enter(tab, store) {
+  await store.open();
+  const replaced = await renewLocks(tab.over, tab.scope, store.identity);
+  onAbort([tab.over], onAbort([replaced], (/** @type {unknown} */ reason) => tab.leave(reason)));
+  await tab.live(revisionsLock(tab.scope));
+  compareLocks(tab.presence(tab.id), tab.over);
+}
+
 export class Membership {
   /** The latest member's. They are replaced once the next has joined, long after the calls of this one have failed. */
   tab;
@@ -55,8 +64,7 @@ export class Membership {
   #newest;
   /** @type {Promise<void> | undefined} Pending between two members. */
   joined;
-  /** @type {Promise<unknown> | undefined} Like `restored`, but also after an event that a script has dispatched. */
-  #shown;
+  #rejoin;
   #over = new AbortController();
   /** Aborted with the reason when no member will follow. */
   over = this.#over.signal;
@@ -69,6 +77,8 @@ export class Membership {
    */
   constructor(scope, options) {
     this.#options = options;
+    const mayRetry = (/** @type {unknown} */ code) => code !== "Outdated";
+    this.#rejoin = options.rejoin && new Rejoin(this.over, { delay: DELAY, mayRetry, onCleared: options.onCleared });
     this.tab = this.#newest = new Tab(scope);
     this.store = new Store(this.tab);
     // A browser may keep a page that was left, and its locks with it.
@@ -77,8 +87,7 @@ export class Membership {
 
   /** @param {Event} event */
   #hide(event) {
-    this.#shown = new Promise((resolve) => addEventListener("pageshow", resolve, { once: true }));
-    if (event.isTrusted) restored = this.#shown;
+    if (event.isTrusted) restored = new Promise((resolve) => addEventListener("pageshow", resolve, { once: true }));
     this.#newest.leave(left());
   }
 
@@ -86,7 +95,7 @@ export class Membership {
   async join(limits, store = this.store) {
     const tab = this.#newest;
     try {
-      await within(limits, tab.over, () => store.open().then(() => tab.live(revisionsLock(tab.scope))));
+      await within(limits, tab.over, () => enter(tab, store));
     } catch (error) {
       tab.leave(error);
       if (tab === this.tab) this.leave();
@@ -94,30 +103,17 @@ export class Membership {
     }
     this.tab = tab;
     this.store = store;
-    onAbort([tab.over], (/** @type {PaxosError} */ reason) => {
-      if (this.#options.rejoin) this.joined = this.#joinAgain(reason).catch(ignore);
-      else this.#over.abort(reason);
+    onAbort([tab.over], (/** @type {PaxosError & { dataCleared?: boolean }} */ reason) => {
+      if (!this.#rejoin) return this.#over.abort(reason);
+      const joining = this.#rejoin.next(reason, store.identity, () => this.#joinAgain());
+      this.joined = joining.catch((error) => this.#over.abort(error));
     });
   }
 
-  /** @param {PaxosError & { dataCleared?: boolean }} reason Why the last member has left. */
-  async #joinAgain({ dataCleared }) {
-    const { identity } = this.store;
-    const reportClearing = () => void Promise.resolve().then(this.#options.onCleared).catch(throwUncaught);
-    if (dataCleared) reportClearing();
-    for (let pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
-      await sleep(pause, this.over);
-      await unlessAborted(this.#shown, this.over);
-      this.#newest = new Tab(this.tab.scope);
-      try {
-        await this.join({ signal: this.over }, new Store(this.#newest));
-        if (!dataCleared && identity !== this.store.identity) reportClearing();
-        return;
-      } catch (error) {
-        // Storage fails while the browser is clearing it, and the page may have been left again.
-        if (pause === LONGEST_PAUSE) warn(`cannot join again, and will keep trying: ${error}`);
-      }
-    }
+  async #joinAgain() {
+    this.#newest = new Tab(this.tab.scope);
+    await this.join({ signal: this.over }, new Store(this.#newest));
+    return this.store.identity;
   }
 
   leave() {

@@ -1,6 +1,7 @@
 // Mutable keys for "paxoskv/lite". Their records have a `revision`, and are otherwise like erasable ones.
 
 import { PaxosError, invalid } from "../common/errors.js";
+import { locks } from "../common/lock_manager.js";
 import { WRITE_ONCE } from "../common/update.js";
 import { EXPECTED_VERSION, parseVersion } from "../common/versions.js";
 
@@ -61,7 +62,7 @@ export const revisionsLock = (scope) => `${scope}/revisions`;
  * @param {import("./lite_tab.js").Tab} tab
  */
 export async function refuseOlderTabs(tab) {
-  const { held = [] } = await navigator.locks.query();
+  const { held = [] } = await locks().query();
   for (const { name, clientId } of held) {
     if (!name?.startsWith(tab.presence(""))) continue;
     if (held.some((lock) => lock.clientId === clientId && lock.name === revisionsLock(tab.scope))) continue;

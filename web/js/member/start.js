@@ -2,7 +2,8 @@
 
 import { tryLowest } from "../browser/seat_locks.js";
 import { ignore } from "../common/errors.js";
-import { onAbort } from "../common/waiting.js";
+import { renewLocks } from "../common/lock_manager.js";
+import { onAbort, unlessAborted } from "../common/waiting.js";
 import { endAbandoned } from "./held.js";
 import { findAdvice } from "./origin.js";
 import { leaveOut } from "./seats.js";
@@ -19,8 +20,10 @@ let hasAskedToPersist = false;
  */
 export async function start(plan, signals) {
   if (plan.locksSeats && !plan.memory && plan.seats.length > 0 && plan.persist) askToPersist();
+  const takesSeat = plan.locksSeats && !plan.tabs && !plan.isSpare;
+  if (takesSeat) await unlessAborted(renewLocks(), ...signals);
   for (let others = plan.seats; ; ) {
-    const lock = plan.locksSeats && !plan.tabs && !plan.isSpare ? await tryLowest(plan.name, others) : undefined;
+    const lock = takesSeat ? await tryLowest(plan.name, others) : undefined;
     others = others.filter((/** @type {number} */ seat) => seat !== lock?.seat);
     const tab = new Tab(plan);
     // If the caller gives up meanwhile, the node must end, and leave its store to the caller's next try.

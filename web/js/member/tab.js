@@ -6,7 +6,8 @@ import { agreeOnLocks } from "../browser/lock_ways.js";
 import { onFreeze, onHide, restored } from "../browser/page.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, closed, ignore } from "../common/errors.js";
-import { Changes, unlessAborted } from "../common/waiting.js";
+import { compareLocks, locks, renewLocks } from "../common/lock_manager.js";
+import { Changes, onAbort, unlessAborted } from "../common/waiting.js";
 import { Room } from "../storage/room.js";
 import { SiteData } from "../storage/site_data.js";
 import { follow, iterate, settle, toError } from "./calls.js";
@@ -71,12 +72,15 @@ export class Tab {
   /** Starts the node for calls: in a seat, whose lock it may have, or without one. Then it waits for one of the `others`. */
   async start(seat, lock, others) {
     try {
+      const used = locks();
       if (this.plan.locksSeats) await agreeOnLocks(this);
       if (this.plan.usesSiteData) {
         [this.siteData, this.#room] = [new SiteData(this), new Room(this)];
         await Promise.all([this.siteData.open(), this.#room.open()]);
       }
+      if (this.plan.locksSeats) await this.#renewLocks(used);
       this.node = await Node.start(this, seat, [this.leaving]);
+      if (this.node.lockName) compareLocks(this.node.lockName, this.leaving);
     } catch (error) {
       lock?.release();
       this.#over.abort();
@@ -91,6 +95,13 @@ export class Tab {
     await this.changes.until(() => this.node.status || this.node.hasEnded);
     if (!this.node.status || this.leaving.aborted) throw await this.closed;
     this.hasJoined = true;
+  }
+
+  /** @param {LockManager} used The Web Locks with which it has begun to join. */
+  async #renewLocks(used) {
+    const replaced = await renewLocks(this.leaving, `paxoskv/${this.plan.name}`, this.siteData?.id);
+    onAbort([this.leaving], onAbort([replaced], (reason) => this.leave(reason)));
+    if (locks() !== used) await agreeOnLocks(this);
   }
 
   async #run(lock, seated) {

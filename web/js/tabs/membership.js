@@ -2,18 +2,18 @@
 
 import { DISPOSE } from "../common/dispose.js";
 import { drainTime } from "../common/drain.js";
-import { PaxosError, closed, ignore, messageOf, throwUncaught } from "../common/errors.js";
+import { PaxosError, closed, ignore } from "../common/errors.js";
+import { Rejoin } from "../common/rejoin.js";
 import { sleep } from "../common/sleep.js";
-import { Changes, firstAborted, unlessAborted } from "../common/waiting.js";
-import { warn } from "../common/warn.js";
+import { Changes, firstAborted } from "../common/waiting.js";
 
 /** @import { Cluster, Iteration } from "../types/cluster.js" */
 /** @typedef {{ cluster: Cluster, leaving: AbortSignal, dataId: string | undefined }} Member */
 /** @typedef {{ timeout?: number | undefined, signal?: AbortSignal | undefined }} Limits */
 /** @typedef {{ onCleared?: (() => unknown) | undefined, throwOnLeave?: boolean | undefined }} Options */
 
-/** The first and the longest pause after a failure to join, in milliseconds. */
-const [FIRST_PAUSE, LONGEST_PAUSE] = [50, 5_000];
+/** @param {unknown} code */
+const mayRetry = (code) => code === "Storage" || code === "Closed";
 
 /** @type {IteratorReturnResult<undefined>} */
 const DONE = { done: true, value: undefined };
@@ -27,8 +27,7 @@ export class Membership {
   /** Aborted when no member will follow. */
   over = this.#over.signal;
   #hasQuit = false;
-  /** @type {Promise<unknown> | undefined} Pending from when the page is left until it is restored. */
-  #shown;
+  #rejoin;
 
   /**
    * @param {Member} member
@@ -38,8 +37,7 @@ export class Membership {
   constructor(member, join, options) {
     this.member = member;
     this.#options = options;
-    const hide = () => (this.#shown = new Promise((shown) => addEventListener("pageshow", shown, { once: true })));
-    if (globalThis.window) addEventListener("pagehide", hide, { capture: true, signal: this.over });
+    this.#rejoin = new Rejoin(this.over, { delay: 0, mayRetry, onCleared: options.onCleared });
     /** @type {Promise<import("../types/cluster.js").PaxosError>} */
     this.closed = this.#run(join);
   }
@@ -51,37 +49,14 @@ export class Membership {
         const { cluster, leaving, dataId } = this.member;
         const reason = await cluster.closed;
         if (!this.#hasSuccessor(leaving)) throw reason;
-        if (reason.dataCleared) this.#reportClearing();
-        this.member = await this.#joinAgain(join);
+        await this.#rejoin.next(reason, dataId, async () => (this.member = await join(this.over)).dataId);
         if (this.over.aborted) await this.member.cluster.leave();
-        else if (!reason.dataCleared && dataId !== this.member.dataId) this.#reportClearing();
         this.#changes.notify();
       }
     } catch (reason) {
       this.#over.abort(reason);
       return this.over.reason;
     }
-  }
-
-  /** @param {(signal: AbortSignal) => Promise<Member>} join */
-  async #joinAgain(join) {
-    for (let pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
-      // The member may have heard of `pagehide` before this object.
-      await sleep(0, this.over);
-      await unlessAborted(this.#shown, this.over);
-      try {
-        return await join(this.over);
-      } catch (error) {
-        // Storage fails while the browser is clearing it, and the page may have been left again.
-        if (!["Storage", "Closed"].includes(Object(error).code)) throw error;
-        if (pause === LONGEST_PAUSE) warn(`cannot join again, and will keep trying: ${messageOf(error)}`);
-        await sleep(pause, this.over);
-      }
-    }
-  }
-
-  #reportClearing() {
-    Promise.resolve().then(this.#options.onCleared).catch(throwUncaught);
   }
 
   /** @param {AbortSignal} leaving A member's. With any other reason than these, a new member would fail too. */

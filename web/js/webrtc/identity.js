@@ -6,6 +6,7 @@ import { randomHex } from "../browser/channel.js";
 import { acquire } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { ignore, messageOf } from "../common/errors.js";
+import { renewLocks } from "../common/lock_manager.js";
 import { warn } from "../common/warn.js";
 import { derive, toHex } from "./family.js";
 
@@ -68,6 +69,7 @@ export async function identify(ticket, { memberId, timeout }) {
   if (memberId || !globalThis.document) return new Identity(memberId ?? randomHex(ID_LENGTH));
   const hash = async (/** @type {string} */ purpose) => toHex((await derive(ticket, purpose)).subarray(0, ID_LENGTH));
   try {
+    await renewLocks();
     const seed = localStorage.getItem(SEED) ?? randomHex(SEED_LENGTH);
     localStorage.setItem(SEED, seed);
     const { number, release } = await takeNumber(`paxoskv/tab-${await hash("tab")}`, Math.min(RELEASING, timeout / 2));

@@ -5,6 +5,7 @@ import { takeByForce, waitForAny } from "../browser/seat_locks.js";
 import { acquire, post } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, ignore, messageOf, refused } from "../common/errors.js";
+import { locks, renewLocks } from "../common/lock_manager.js";
 import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
 import { checkedStorage } from "../storage/checked_store.js";
@@ -107,8 +108,8 @@ export async function withStore(name, signal, work, onTaken) {
 
 /** @param {Tab} tab Whether another tab of this device waits for its turn, and does not hang. */
 export async function isStoreAwaited({ plan }) {
-  const locks = plan.storage ? undefined : await navigator.locks.query().catch(() => undefined);
-  if (!locks?.pending?.some(({ name }) => name === `paxoskv/${plan.name}/seat/${SLOT}`)) return false;
+  const all = plan.storage ? undefined : await locks().query().catch(() => undefined);
+  if (!all?.pending?.some(({ name }) => name === `paxoskv/${plan.name}/seat/${SLOT}`)) return false;
   const pinged = new AbortController();
   const listen = (/** @type {unknown} */ message) => message === "ping" && pinged.abort();
   const channel = new Channel(`paxoskv/${plan.name}/store`, listen);
@@ -131,6 +132,7 @@ function unlessBlocked(request) {
 /** @param {string} name */
 export async function deleteDatabases(name) {
   const inUse = () => refused("this room is open on this device: leave it in every tab, then delete it");
+  await renewLocks();
   // Every member shares this lock: see `lock_ways.js`.
   const exclude = (/** @type {AbortSignal} */ signal) => acquire(`paxoskv/${name}/locks/cluster`, { signal });
   const lock = await clock.within(LEAVING, inUse, exclude);

@@ -1,0 +1,96 @@
+// The Web Locks that every module must use instead of `navigator.locks`.
+//
+// When a site's data is cleared, Chromium starts a new set of Web Locks. A page or worker that has already used a lock
+// stays with the old set, so it and a newer page could both hold one lock. A new frame or worker gets the current set,
+// and can lend it. See `docs/internals/web-locks.md`.
+
+import { PaxosError, dataCleared, ignore } from "./errors.js";
+import { frameLender, workerLender } from "./lock_lenders.js";
+import { onAbort, unlessAborted } from "./waiting.js";
+
+/** @import { Lender } from "./lock_lenders.js" */
+
+/** @type {Lender | undefined} Set once this realm's own locks have turned out to be outdated. */
+let lender;
+let replaced = new AbortController();
+let lastCheck = Promise.resolve(true);
+/** @type {Map<string, string>} The ID of each cluster's data when this realm first joined it. */
+const firstIds = new Map();
+
+/** @returns {LockManager} */
+export const locks = () => lender?.locks ?? globalThis.navigator?.locks;
+
+/** @param {Lender} [next] */
+function replace(next) {
+  const [before, users] = [lender, replaced];
+  [lender, replaced] = [next, new AbortController()];
+  users.abort(dataCleared("this site's data was deleted, and with it these Web Locks; join again"));
+  before?.close();
+  next?.ended.addEventListener("abort", () => lender === next && replace());
+}
+
+/** @param {Lender} fresh Whether it sees a lock that is held through `locks()`. */
+function sharesLocks(fresh) {
+  const name = `paxoskv-probe/${crypto.randomUUID()}`;
+  return locks().request(name, {}, async () => (await fresh.locks.query()).held?.some((lock) => lock.name === name));
+}
+
+/** Switches to the current set. Resolves to false if there is no way to see it. */
+async function check() {
+  /** @type {Lender | undefined} */
+  let fresh;
+  const { document } = globalThis;
+  try {
+    // Frameworks that hydrate a whole document tolerate a frame in its head, but routers may remove one from there.
+    fresh = document ? frameLender(document.head ?? document.documentElement) : workerLender();
+    if (!(await sharesLocks(fresh))) replace(document ? frameLender(document.documentElement) : fresh);
+    return true;
+  } catch {
+    return false;
+  } finally {
+    if (fresh !== lender) fresh?.close();
+  }
+}
+
+/** The application may remove a frame at any time, so a page's check is repeated once. */
+const checkInTurn = () =>
+  (lastCheck = lastCheck.then(async () => (await check()) || (Boolean(globalThis.document) && check())));
+
+/** Other browsers keep one set. */
+const mayBeOutdated = () => Boolean(locks()) && /Chrome\//.test(navigator.userAgent);
+
+/**
+ * Makes `locks()` the set that a new page would get. A member calls this after it has opened the database through which
+ * it notices a clearing, and before it takes a lock. It must leave once the returned signal is aborted.
+ *
+ * @param {AbortSignal} [signal]
+ * @param {string} [scope] Identifies that database.
+ * @param {string} [dataId] Changes when it is deleted.
+ * @returns {Promise<AbortSignal>}
+ */
+export async function renewLocks(signal, scope = "", dataId = undefined) {
+  if (!mayBeOutdated()) return replaced.signal;
+  if (dataId && !firstIds.has(scope)) firstIds.set(scope, dataId);
+  const isCurrent = await unlessAborted(checkInTurn(), signal);
+  if (isCurrent || !dataId || dataId === firstIds.get(scope)) return replaced.signal;
+  throw new PaxosError("Outdated", "this site's data was deleted, and with it these Web Locks: restart this worker");
+}
+
+/**
+ * Makes members that have missed a clearing check their set, and does the same for later members until `over`.
+ *
+ * @param {string} name A lock that this member holds.
+ * @param {AbortSignal} over
+ */
+export function compareLocks(name, over) {
+  if (!mayBeOutdated()) return;
+  const channel = new BroadcastChannel("paxoskv-locks");
+  /** @param {unknown} announced */
+  const compare = async (announced) => {
+    const { held = [] } = await locks().query();
+    if (!over.aborted && !held.some((lock) => lock.name === announced)) await checkInTurn();
+  };
+  channel.onmessage = ({ data }) => compare(data).catch(ignore);
+  channel.postMessage(name);
+  onAbort([over], () => channel.close());
+}
