@@ -123,10 +123,26 @@ class Membership {
     const { onCleared, ...rest } = given?.rejoin ? {} : (given ?? {});
     const options = onCleared ? rest : given;
     const isOver = () => this.#stay !== stay;
+    const nextShow = () => new Promise((resolve) => addEventListener("pageshow", resolve, { once: true }));
+    // Set once the page was left. A join that this has interrupted may fail only after the page is restored.
+    let shown;
+    const hide = () => (shown = nextShow());
+    const attempt = async () => {
+      for (;;) {
+        await shown;
+        shown = undefined;
+        try {
+          return await join(this.#name, options);
+        } catch (error) {
+          if (error?.code !== "Closed" || !shown || isOver()) throw error;
+        }
+      }
+    };
+    globalThis.addEventListener?.("pagehide", hide, true);
     try {
       for (let wasCleared = false; ; ) {
-        const attempt = () => join(this.#name, options);
-        const cluster = await (wasCleared ? whileClearing(attempt) : attempt());
+        // The first join can meet a clearing too, unless the application has its own storage.
+        const cluster = await (wasCleared || !given?.storage ? whileClearing(attempt) : attempt());
         if (isOver()) return cluster.leave();
         joined.add(cluster);
         this.#set({ cluster });
@@ -138,11 +154,13 @@ class Membership {
         this.#set(NOWHERE);
         wasCleared = reason.dataCleared;
         if (wasCleared) Promise.resolve().then(onCleared).catch(throwUncaught);
-        else await new Promise((shown) => addEventListener("pageshow", shown, { once: true }));
+        else await nextShow();
         if (isOver()) return;
       }
     } catch (error) {
       if (!isOver()) this.#set({ error });
+    } finally {
+      globalThis.removeEventListener?.("pagehide", hide, true);
     }
   }
 
