@@ -1,4 +1,4 @@
-// `presence` and `broadcast` among the tabs of one browser, for lite and the full builds.
+// `presence`, and the recipients of `broadcast`, among the tabs of one browser, for lite and the full builds.
 //
 // A member holds a Web Lock whose name has its address and its value. So nothing is written to disk, a busy tab delays
 // no list, and the browser removes a tab that crashes. A channel tells watchers of new locks.
@@ -12,7 +12,7 @@ import { firstAborted, onAbort } from "./waiting.js";
 /** @import { Iteration } from "../types/cluster.js" */
 /** @import { ListedMember, Presence } from "../types/presence.js" */
 /** @typedef {{ id: string, ended?: Promise<void>, isClosed?: () => boolean }} Address The member's own session. */
-/** @typedef {{ lock: string, memberId: string, sequence: number, id: string, value: unknown }} Entry */
+/** @typedef {{ lock: string, memberId: string, sequence: number, id: string, value: any, listens: boolean }} Entry */
 
 /**
  * @typedef {object} Host An entry's member.
@@ -26,12 +26,6 @@ import { firstAborted, onAbort } from "./waiting.js";
 
 /** The longest value, in characters of its JSON. Each query of the origin's Web Locks returns all values. */
 const MAX_VALUE = 65_536;
-
-/** How long `broadcast` waits for a busy tab unless it has a timeout, in milliseconds. */
-const CONFIRMATION = 5_000;
-
-/** The errors of a send that concern only its recipient. */
-const MISSED = ["LeaseEnded", "Timeout", "Overloaded"];
 
 export class TabPresence {
   #host;
@@ -72,20 +66,9 @@ export class TabPresence {
     if (!this.#address) this.#update().catch(ignore);
   }
 
-  /**
-   * @param {(to: string, timeout: number) => Promise<void>} send
-   * @param {{ timeout?: number | undefined, signal?: AbortSignal | undefined }} options
-   */
-  async broadcast(send, { timeout = CONFIRMATION, signal }) {
-    const entries = await this.#host.call({ signal }, () => this.#entries());
-    /** @param {Entry} entry */
-    const reaches = ({ id }) =>
-      send(id, timeout).then(
-        () => true,
-        (error) => (MISSED.includes(error?.code) && !signal?.aborted ? false : Promise.reject(error)),
-      );
-    const others = entries.filter(({ memberId }) => memberId !== this.#host.memberId);
-    return (await Promise.all(others.map(reaches))).filter(Boolean).length;
+  /** The other members that are registered and not frozen. */
+  async others() {
+    return (await this.#entries()).filter(({ memberId }) => memberId !== this.#host.memberId);
   }
 
   async #freeze() {
@@ -108,7 +91,8 @@ export class TabPresence {
     const address = await open();
     if (address.id !== this.#address?.id) address.ended?.then(() => this.#outlive(address));
     this.#address = address;
-    const lock = this.#prefix + JSON.stringify([memberId, ++this.#sequence, address.id, this.#value]);
+    // The last item says that it listens to the channel of `tab_broadcasts.js`, which tabs of 0.1.1 do not.
+    const lock = this.#prefix + JSON.stringify([memberId, ++this.#sequence, address.id, this.#value, true]);
     /** @type {() => void} */
     const release = await new Promise((granted, failed) => {
       locks().request(lock, () => /** @type {Promise<void>} */ (new Promise(granted))).catch(failed);
@@ -134,8 +118,8 @@ export class TabPresence {
     const { held = [] } = await locks().query();
     const entries = held.flatMap(({ name: lock = "", mode }) => {
       if (mode === "shared" || !lock.startsWith(this.#prefix)) return [];
-      const [memberId, sequence, id, value] = JSON.parse(lock.slice(this.#prefix.length));
-      return { lock, memberId, sequence, id, value: unpack(value) };
+      const [memberId, sequence, id, value, listens = false] = JSON.parse(lock.slice(this.#prefix.length));
+      return { lock, memberId, sequence, id, value: unpack(value), listens };
     });
     entries.sort((one, other) => one.memberId.localeCompare(other.memberId) || one.sequence - other.sequence);
     return [...new Map(entries.map((entry) => [entry.memberId, entry])).values()];
