@@ -111,7 +111,7 @@ export class Database {
       const done = completion(transaction);
       const stores = Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)]));
       const working = Promise.resolve(work(stores, () => transaction.commit?.()));
-      return await unlessStalled(working.then((outcome) => done.then(() => outcome)));
+      return await unlessStalled(working.then((outcome) => done.then(() => outcome)), () => this.end === CLOSED);
     } catch (error) {
       abort(transaction);
       // Safari can lose a connection without a `close` event.

@@ -1,8 +1,8 @@
 // Limits the wait for an event of IndexedDB, which a browser may never send.
 
 /** Counted in ticks, so that a page which was paused does not give up on waking. The interval is in milliseconds. */
-const TICKS = 30;
-const INTERVAL = 10_000;
+const TICKS = 300;
+const INTERVAL = 1_000;
 
 /**
  * The outcome of a promise, unless that takes five minutes. A dialog in another tab can cause a shorter delay.
@@ -10,15 +10,16 @@ const INTERVAL = 10_000;
  *
  * @template T
  * @param {Promise<T>} promise
+ * @param {() => boolean} isClosed Whether the browser has closed the connection. One more tick is enough then.
  * @returns {Promise<T>}
  */
-export function unlessStalled(promise) {
+export function unlessStalled(promise, isClosed = () => false) {
   return new Promise((resolve, reject) => {
-    let ticks = 0;
+    let [ticks, wasClosed] = [0, false];
     const timer = setInterval(() => {
-      if (++ticks < TICKS) return;
+      if (++ticks < TICKS && !wasClosed) return void (wasClosed = isClosed());
       clearInterval(timer);
-      reject(new DOMException("IndexedDB has not answered for five minutes", "TimeoutError"));
+      reject(new DOMException("IndexedDB does not answer", "TimeoutError"));
     }, INTERVAL);
     promise.finally(() => clearInterval(timer)).then(resolve, reject);
   });

@@ -15,6 +15,9 @@ const RECONNECT = 200;
 /** @param {unknown} error */
 const failed = (error) => new PaxosError("Storage", `the store failed: ${error}`);
 
+/** @type {WeakSet<IDBDatabase>} The connections that the browser has closed. */
+const closed = new WeakSet();
+
 export class Store {
   #tab;
   /** @type {Promise<IDBDatabase> | undefined} */
@@ -52,7 +55,7 @@ export class Store {
         const identity = String([...request.result.objectStoreNames]);
         if (identity !== (this.identity ??= identity)) leave();
         request.result.onversionchange = leave;
-        request.result.onclose = () => this.#reconnect().catch(ignore);
+        request.result.onclose = () => (closed.add(request.result), this.#reconnect().catch(ignore));
         resolve(request.result);
       };
     });
@@ -81,7 +84,8 @@ export class Store {
       this.#tab.over.throwIfAborted();
       const reading = new AbortController();
       try {
-        return await unlessStalled(this.#attempt(await this.open(), id, next, reading));
+        const database = await this.open();
+        return await unlessStalled(this.#attempt(database, id, next, reading), () => closed.has(database));
       } catch (error) {
         // A write may have been committed before the connection was lost, so only reads are repeated.
         const isFinal = reading.signal.aborted || attempt === ATTEMPTS;

@@ -168,7 +168,7 @@ export class Room {
   /** @param {number} length */
   async #probe(length) {
     const releases = this.#releases;
-    await probe(this.#tab.plan.name, length);
+    await unlessAborted(probe(this.#tab.plan.name, length), this.#tab.leaving);
     this.#seenAt = releases;
   }
 
@@ -176,9 +176,9 @@ export class Room {
     const { name, wasm } = this.#tab.plan;
     for (const seat of this.#seats) {
       const pruning = prune(`paxoskv/${name}/${seat}`, sealsBy(wasm.checksum), this.#pruned[seat]);
-      this.#pruned[seat] = await pruning.catch(() => undefined);
+      this.#pruned[seat] = await unlessAborted(pruning, this.#tab.leaving).catch(() => undefined);
     }
-    await compact(name).catch(ignore);
+    await unlessAborted(compact(name), this.#tab.leaving).catch(ignore);
   }
 
   /**

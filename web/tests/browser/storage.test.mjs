@@ -26,7 +26,7 @@ for (const entry of Object.keys(ENTRIES)) {
   });
 }
 
-/** Runs in a page. Makes five minutes pass at once for the transactions that follow, whose outcome is never reported. */
+/** Runs in a page. Makes five minutes pass at once for later writes, whose outcome is never reported. */
 function swallowOutcomes() {
   const [{ setInterval }, { put }] = [globalThis, IDBObjectStore.prototype];
   globalThis.setInterval = (tick) => setInterval(() => globalThis.puts > 0 && tick(), 1);
