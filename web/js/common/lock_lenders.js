@@ -84,7 +84,7 @@ function locksOf(worker) {
   const calls = new Map();
   let lastId = 0;
   worker.onmessage = ({ data: [id, kind, value] }) => {
-    calls.get(id)?.[kind](value);
+    calls.get(id)?.[kind]?.(value);
     if (kind !== "granted") calls.delete(id);
   };
   /** @type {(name: string, options: LockOptions, task: (lock: Lock | null) => unknown) => Promise<unknown>} */
@@ -109,5 +109,7 @@ function locksOf(worker) {
       calls.set(++lastId, { done, failed });
       worker.postMessage([lastId, null]);
     });
-  return { request, query };
+  /** @type {(name: string, options: any, task?: any) => Promise<unknown>} The options may be left out. */
+  const requestWith = (name, options, task) => (task ? request(name, options, task) : request(name, {}, options));
+  return { request: requestWith, query };
 }
