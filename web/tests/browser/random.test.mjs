@@ -6,7 +6,7 @@ import { plan } from "./random/plan.mjs";
 import { Run } from "./random/run.mjs";
 import { ENTRIES, bundle, launch, serve } from "./setup.mjs";
 
-const { PAXOSKV_TEST_ENTRY, PAXOSKV_TEST_EVENTS = 42, PAXOSKV_TEST_SEED = 0 } = process.env;
+const { PAXOSKV_TEST_ENTRY, PAXOSKV_TEST_EVENTS = 45, PAXOSKV_TEST_SEED = 0 } = process.env;
 const [EVENTS, FIRST_SEED] = [Number(PAXOSKV_TEST_EVENTS), Number(PAXOSKV_TEST_SEED)];
 /** Each seed starts with new tabs and a new origin. */
 const EVENTS_PER_SEED = 50;
@@ -27,6 +27,7 @@ async function site(entry) {
 }
 
 const browser = await launch({
+  // Few pages need a new process.
   args: ["--disable-features=SpareRendererForSitePerProcess"],
   targetFilter: (target) => target.type() === "browser",
   waitForInitialPage: false,

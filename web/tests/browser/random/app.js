@@ -16,7 +16,7 @@ const describe = (error) => ({
   message: error instanceof PaxosError ? error.message : String(error?.stack ?? error),
 });
 
-export const sleep = (time) => new Promise((resolve) => setTimeout(resolve, time));
+const sleep = (time) => new Promise((resolve) => setTimeout(resolve, time));
 export const aborted = (signal) =>
   new Promise((resolve) => (signal.aborted ? resolve() : signal.addEventListener("abort", resolve)));
 

@@ -2,7 +2,7 @@
 
 import { join } from "paxoskv";
 
-import { aborted, fail, hold, rejoin, serve, setCluster, sleep, state } from "./app.js";
+import { aborted, fail, hold, rejoin, serve, setCluster, state } from "./app.js";
 
 const isExpected = (error) => !rejoin && (error.code === "Closed" || error.dataCleared);
 
@@ -25,6 +25,11 @@ async function campaign(election) {
   }
 }
 
+/** Pending from when the page is left until it is restored. */
+let shown;
+const hide = () => (shown = new Promise((resolve) => addEventListener("pageshow", resolve, { once: true })));
+addEventListener("pagehide", hide, { capture: true });
+
 async function run() {
   for (;;) {
     const cluster = await join("app", { rejoin });
@@ -40,8 +45,7 @@ async function run() {
     const reason = await cluster.closed;
     setCluster(undefined);
     if (!isExpected(reason)) return fail("closed", reason);
-    // Timers wait while the page is in the back-forward cache.
-    await sleep(20);
+    await shown;
   }
 }
 

@@ -23,5 +23,5 @@ function App() {
   return null;
 }
 
-const onUncaughtError = (error) => fail(state.isJoined ? "hook" : "join", error);
+const onUncaughtError = (error) => fail("hook", error);
 createRoot(document.body, { onUncaughtError }).render(<App />);
