@@ -126,6 +126,9 @@ export interface TabCluster extends Cluster {
    * Sends a message to every other member that is registered: by `presence.set`, or shortly after it first calls
    * `messages`. Resolves to the number that confirmed it within `timeout`, which is 5 s unless set. It
    * delivers as `send` does: at most once, and in any order unless each call is awaited.
+   *
+   * A frozen member is not counted, but has the message when it wakes, unless its mailbox is full.
+   * A page in the back-forward cache is no member, and never gets it.
    */
   broadcast(value: unknown, options?: TimedOptions): Promise<number>;
 }

@@ -90,12 +90,17 @@ class Cluster {
       scope: this.#tab.scope,
       memberId: crypto.randomUUID(),
       leaving: membership.over,
-      address: () => membership.call({}, async () => ({ id: this.#tab.id, ended: aborted(this.#tab.over) }), true),
+      address: () => membership.call({}, async () => this.#register(), true),
       call: (options, work) => membership.call(known(options), work, true),
       iterate: (options, generate) => membership.iterate(known(options, "onQuorum").signal, generate),
     });
     this.presence = this.#presence.handle;
     bindMethods(this);
+  }
+
+  #register() {
+    this.#tab.broadcasts.listen(this.#tab.id);
+    return { id: this.#tab.id, ended: aborted(this.#tab.over) };
   }
 
   get #tab() {
@@ -460,8 +465,15 @@ class Cluster {
   }
 
   async broadcast(value, options) {
-    const [copy, limits] = [copied(value), known(options)];
-    return this.#presence.broadcast((to, timeout) => this.send(to, copy, { ...limits, timeout }), limits);
+    const [data, { signal, timeout }] = [copied(value), known(options)];
+    const post = (over) =>
+      this.#tab.broadcasts.post({ from: this.#tab.id, data }, { signal: over, timeout }, {
+        others: () => this.#presence.others(),
+        send: (to, left) => this.send(to, data, { signal, timeout: left }),
+      });
+    // In a burst, the signals that `call` creates would take most of the time.
+    if (signal || this.#tab.over.aborted) return this.#membership.call({ signal }, post);
+    return post(this.#tab.over).finally(() => restored);
   }
 
   /** What comes to a session until it has `ended`, or else to each member. */

@@ -3,6 +3,7 @@
 import { PaxosError, REFUSE, invalid } from "../common/errors.js";
 import { locks } from "../common/lock_manager.js";
 import { sleep } from "../common/sleep.js";
+import { Broadcasts } from "../common/tab_broadcasts.js";
 import { firstAborted as aborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
 import { withoutProxies } from "./values.js";
@@ -45,8 +46,9 @@ export class Tab {
     this.#mouth = new BroadcastChannel(scope);
     this.#ear.onmessage = ({ data }) => {
       if (data.to?.startsWith(this.id)) this.#deliver(data);
-      for (const listener of [...this.#listeners]) listener(data);
+      this.#notify(data);
     };
+    this.broadcasts = new Broadcasts(scope, this.over, (message) => this.#accept(message));
     globalThis.document?.addEventListener("freeze", () => this.#freeze(), { signal: this.over });
   }
 
@@ -104,6 +106,19 @@ export class Tab {
     });
   }
 
+  #notify(message) {
+    for (const listener of [...this.#listeners]) listener(message);
+  }
+
+  /** Puts a broadcast into the tab's own mailbox, unless that is full. */
+  #accept(message) {
+    const mailbox = this.#mailboxes.get(this.id);
+    if (mailbox.length >= MAILBOX) return false;
+    mailbox.push(message);
+    this.#notify(message);
+    return true;
+  }
+
   #deliver(message) {
     const { to, id, asks } = message;
     const mailbox = this.#mailboxes.get(to);
@@ -134,8 +149,8 @@ export class Tab {
         warn('another messages() loop took a message; import "paxoskv/messages"');
         continue;
       }
-      const { id, from, data } = mailbox.shift();
-      this.say({ took: id });
+      const { id, from, data, asks } = mailbox.shift();
+      if (asks) this.say({ took: id });
       const answer = async (value, options) => {
         noOptions(options);
         return this.say({ re: id, value: copied(value) });

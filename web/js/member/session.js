@@ -13,6 +13,9 @@ import { Handle } from "./handle.js";
 import { warnOfOtherReaders } from "./readers.js";
 import { cannotDetach } from "./tenure.js";
 
+/** For each member among tabs, the broadcasts that markers in its mailbox stand for. See `tabs/inbox.js`. */
+export const inboxes = new WeakMap();
+
 /** A message that this tab has received. If its sender waits for an answer, it hears that there will be none when nobody has this any more. */
 class Message extends Handle {
   #tab;
@@ -21,8 +24,8 @@ class Message extends Handle {
   constructor(tab, received) {
     super();
     [this.#tab, this.#received] = [tab, received];
-    this.from = decode(received.sender());
-    this.data = decode(received.data());
+    const message = { from: decode(received.sender()), data: decode(received.data()) };
+    ({ from: this.from, data: this.data } = inboxes.get(tab)?.take(message.data) ?? message);
     // It can be destructured, and the message can still be cloned.
     Object.defineProperty(this, "answer", { value: this.answer.bind(this), writable: true, configurable: true });
   }

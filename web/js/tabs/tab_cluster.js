@@ -3,20 +3,29 @@
 import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
 import { encode } from "../common/encode.js";
+import { ignore } from "../common/errors.js";
 import { read } from "../common/options.js";
 import { anySignal } from "../common/signals.js";
+import { Broadcasts, CONFIRMATION } from "../common/tab_broadcasts.js";
 import { TabPresence } from "../common/tab_presence.js";
 import { unlessAborted } from "../common/waiting.js";
 import { Iteration } from "../member/calls.js";
-import { Cluster } from "../member/cluster.js";
-import { ownSession } from "../member/session.js";
+import { Cluster, tabOf } from "../member/cluster.js";
+import { openSession, ownSession } from "../member/session.js";
 import { untilLeave } from "../member/streams.js";
+import { Inbox } from "./inbox.js";
 
 /** @import { Host } from "../common/tab_presence.js" */
 /** @import { Tab } from "../member/tab.js" */
 
+/** The default of `maxValue`, in bytes. */
+const MAX_VALUE = 1 << 20;
+
 export class TabCluster extends Cluster {
   #presence;
+  #broadcasts;
+  /** @type {string | undefined} The member's own session at its last broadcast. */
+  #from;
 
   /**
    * @param {Tab} tab
@@ -24,12 +33,19 @@ export class TabCluster extends Cluster {
    */
   constructor(tab, memberId) {
     super(tab);
+    const [scope, inbox] = [`paxoskv/${tab.plan.name}`, new Inbox(tab)];
+    this.#broadcasts = new Broadcasts(scope, tab.leaving, (one) => inbox.accept(one), (time) => clock.sleep(time));
+    let registered = "";
     const address = async () => {
       const { id, ended } = await ownSession(tab);
       const own = tab.sessions.get(id);
-      return { id, ended, isClosed: () => Boolean(own?.isClosed) };
+      const isClosed = () => Boolean(own?.isClosed);
+      // Closing the session ends `messages`. A member that has a presence value then registers again.
+      if (id !== registered) ended.then(() => isClosed() && this.#broadcasts.listen(undefined));
+      registered = id;
+      this.#broadcasts.listen(id);
+      return { id, ended, isClosed };
     };
-    const scope = `paxoskv/${tab.plan.name}`;
     this.#presence = new TabPresence({ scope, memberId, leaving: tab.leaving, address, ...callsOf(tab) });
   }
 
@@ -39,10 +55,23 @@ export class TabCluster extends Cluster {
 
   /** @type {(value: unknown, options: unknown) => Promise<number>} */
   async broadcast(value, options) {
-    const [copy, { signal }] = [decode(encode(value)), read("broadcast", options, "timeout signal")];
-    /** @type {(to: string, timeout: number) => Promise<void>} */
-    const send = (to, timeout) => this.send(to, copy, { timeout, signal });
-    return this.#presence.broadcast(send, { timeout: Object(options).timeout ?? undefined, signal });
+    const [data, { signal }, tab] = [encode(value), read("broadcast", options, "timeout signal"), tabOf(this)];
+    let timeout = Object(options).timeout ?? CONFIRMATION;
+    if (!tab.sessions.has(this.#from)) {
+      const end = performance.now() + timeout;
+      this.#from = (await openSession(tab, true, { timeout, signal }).catch(ignore))?.session.id;
+      timeout = Math.max(end - performance.now(), 0);
+    }
+    // Otherwise each recipient gets a `send`, which reports what is wrong.
+    const canPost = this.#from && data.length <= (tab.plan.setup.maxValue ?? MAX_VALUE);
+    const message = canPost ? { from: String(this.#from), data } : undefined;
+    /** @type {import("../common/tab_broadcasts.js").Recipients} */
+    const recipients = {
+      others: () => this.#presence.others(),
+      send: (to, left) => this.send(to, decode(data), { timeout: left, signal }),
+    };
+    const limits = { signal: anySignal(signal, tab.leaving), timeout };
+    return this.#broadcasts.post(message, limits, recipients).catch(tab.fail);
   }
 
   /** @param {unknown} options */

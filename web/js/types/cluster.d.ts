@@ -561,6 +561,9 @@ export interface Cluster extends Disposes {
    * Sends a message to every other member that is registered: by `presence.set`, or shortly after it first calls
    * `messages`. Resolves to the number that confirmed it within `timeout`, which among tabs is 5 s unless set. It
    * delivers as `send` does: at most once, and in any order unless each call is awaited.
+   *
+   * Among tabs, a frozen member is not counted, but has the message when it wakes, unless its mailbox is full.
+   * A page in the back-forward cache is no member, and never gets it.
    */
   broadcast(value: unknown, options?: TimedOptions): Promise<number>;
 
