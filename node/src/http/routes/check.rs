@@ -79,6 +79,14 @@ pub(super) async fn check(State(served): State<Served>, rights: Rights) -> Resul
         object
     };
     report["seats"] = ordered::Json::Array(status.seats.iter().map(describe).collect());
+    let mut addresses = Vec::new();
+    for seat in &status.seats {
+        addresses.push(match seat.store {
+            Some(store) => cluster.addresses(store).await,
+            None => Vec::new(),
+        });
+    }
+    report["addresses"] = ordered::Json::of(&addresses);
     report["missed_decisions"] = counters.missed.into();
     report["findings"] = ordered::Json::of(&findings);
     Ok(Json(report).into_response())

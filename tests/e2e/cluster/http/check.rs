@@ -39,6 +39,10 @@ fn answers_without_a_quorum() {
     until("the link is direct", || {
         (finds(&cluster, "seats", "ok").0["seats"][1]["link"] == "direct").then_some(())
     });
+    until("the address is known", || {
+        let addresses = finds(&cluster, "seats", "ok").0["addresses"][1].to_string();
+        addresses.contains(&cluster.address(2)).then_some(())
+    });
     cluster.kill(2);
     cluster.kill(3);
     until("the quorum is lost", || (at(&cluster, 1, "GET /readyz").status == 503).then_some(()));
