@@ -1,7 +1,7 @@
 // Databases and transactions of IndexedDB, as promises.
 
 import { describe, ignore, lacks } from "../common/errors.js";
-import { isStall, unlessStalled } from "../common/stall.js";
+import { isStall, unlessCutOff, unlessStalled } from "../common/stall.js";
 
 /** Why a database cannot be used any more. Safari closes databases while the device sleeps; all browsers do when the site's data are deleted. */
 export const DELETED = "it was deleted";
@@ -32,7 +32,7 @@ export function result(request) {
 /** The connection that a request opens. One that comes too late is closed, or it would block other tabs. */
 export function opened(request) {
   const opening = result(request);
-  return unlessStalled(opening).catch((error) => {
+  return unlessCutOff(opening).catch((error) => {
     if (isStall(error)) opening.then((database) => database.close(), ignore);
     throw error;
   });
@@ -47,6 +47,8 @@ export class Database {
   #database;
   #durability;
   #transactions = new Set();
+  /** Whether the browser has closed it, even after this tab began to. */
+  #isSevered = false;
 
   /** @param {IDBTransactionDurability} durability Whether a transaction is complete only once it is on the disk. */
   constructor(durability = "strict") {
@@ -68,7 +70,7 @@ export class Database {
     }
     // To delete the database, or to open it in a newer version, waits until it is closed here.
     this.#database.onversionchange = ({ newVersion }) => this.#lose(newVersion === null ? DELETED : NEWER);
-    this.#database.onclose = () => this.#lose(CLOSED);
+    this.#database.onclose = () => ((this.#isSevered = true), this.#lose(CLOSED));
     if (this.end) this.#database.close();
     return this;
   }
@@ -111,7 +113,8 @@ export class Database {
       const done = completion(transaction);
       const stores = Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)]));
       const working = Promise.resolve(work(stores, () => transaction.commit?.()));
-      return await unlessStalled(working.then((outcome) => done.then(() => outcome)), () => this.end === CLOSED);
+      const isClosed = () => this.#isSevered || this.end === CLOSED;
+      return await unlessStalled(working.then((outcome) => done.then(() => outcome)), isClosed);
     } catch (error) {
       abort(transaction);
       // Safari can lose a connection without a `close` event.

@@ -1,8 +1,17 @@
 // Limits the wait for an event of IndexedDB, which a browser may never send.
 
+import { PaxosError, ignore } from "./errors.js";
+import { unlessAborted } from "./waiting.js";
+
 /** Counted in ticks, so that a page which was paused does not give up on waking. The interval is in milliseconds. */
 const TICKS = 300;
 const INTERVAL = 1_000;
+/** How many new frames must get an answer from IndexedDB, while this page gets none. */
+const WITNESSES = 3;
+
+const cutOff = new AbortController();
+/** Aborted once this page has lost its access to IndexedDB for good. Members must leave then. */
+export const accessLost = cutOff.signal;
 
 /**
  * The outcome of a promise, unless that takes five minutes. A dialog in another tab can cause a shorter delay.
@@ -23,6 +32,34 @@ export function unlessStalled(promise, isClosed = () => false) {
     }, INTERVAL);
     promise.finally(() => clearInterval(timer)).then(resolve, reject);
   });
+}
+
+/**
+ * Like `unlessStalled`, for the opening of a database. If a page opens one while the site's data is being cleared,
+ * Chromium may never answer that page again. A new frame tells that from a slow disk.
+ *
+ * @template T
+ * @param {Promise<T>} opening
+ */
+export function unlessCutOff(opening) {
+  /** @type {HTMLIFrameElement | undefined} */
+  let frame;
+  let [hasAsked, witnesses] = [false, 0];
+  const stop = () => (clearInterval(timer), frame?.remove());
+  const timer = setInterval(() => {
+    const parent = globalThis.document?.head;
+    if (!parent || !indexedDB.databases) return stop();
+    // Unlike an opening, this waits for no other tab.
+    if (!hasAsked) indexedDB.databases().then(stop, stop);
+    hasAsked = true;
+    if (witnesses >= WITNESSES) {
+      cutOff.abort(new PaxosError("Outdated", "the browser has cut this page off from IndexedDB: reload the page"));
+    }
+    frame?.remove();
+    frame = parent.appendChild(document.createElement("iframe"));
+    frame.contentWindow?.indexedDB.databases().then(() => (witnesses += 1), ignore);
+  }, INTERVAL);
+  return unlessStalled(unlessAborted(opening, accessLost)).finally(stop);
 }
 
 /** @param {unknown} error */

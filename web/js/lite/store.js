@@ -2,8 +2,10 @@
 // device sleeps, and leaves no transaction open while the page is frozen, which would block all other tabs.
 
 import { PaxosError, dataCleared, ignore, invalid } from "../common/errors.js";
+import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
-import { isStall, unlessStalled } from "../common/stall.js";
+import { accessLost, isStall, unlessCutOff, unlessStalled } from "../common/stall.js";
+import { onAbort, unlessAborted } from "../common/waiting.js";
 
 /** @typedef {import("./mutable.js").Stored | undefined} Stored */
 
@@ -11,12 +13,23 @@ const STORE = "keys";
 const ATTEMPTS = 4;
 /** The pause between rounds of attempts to replace a connection that the browser has closed, in milliseconds. */
 const RECONNECT = 200;
+/** How long a failure waits to be explained by a clearing, in milliseconds. */
+const CLEARING = 5_000;
 
 /** @param {unknown} error */
 const failed = (error) => new PaxosError("Storage", `the store failed: ${error}`);
 
 /** @type {WeakSet<IDBDatabase>} The connections that the browser has closed. */
 const closed = new WeakSet();
+
+/** @param {IDBTransaction} transaction */
+function abort(transaction) {
+  try {
+    transaction.abort();
+  } catch {
+    // The browser has aborted it already.
+  }
+}
 
 export class Store {
   #tab;
@@ -31,11 +44,12 @@ export class Store {
   constructor(tab) {
     this.#tab = tab;
     tab.over.addEventListener("abort", () => this.#close());
+    onAbort([tab.over], onAbort([accessLost], (/** @type {unknown} */ reason) => tab.leave(reason)));
   }
 
   /** Connects, unless it is connected. The tab leaves if its database was deleted, because tokens restart then. */
   open() {
-    return (this.#opened ??= unlessStalled((this.#connection = this.#connect())).catch((error) => {
+    return (this.#opened ??= unlessCutOff((this.#connection = this.#connect())).catch((error) => {
       throw isStall(error) ? Object.assign(failed(error), { cause: error }) : error;
     }));
   }
@@ -62,8 +76,8 @@ export class Store {
   }
 
   /** Any read reconnects, and so finds out whether the data is still there. Reads fail during a clearing. */
-  async #reconnect() {
-    while (!(await this.transact(STORE).catch(ignore))) await sleep(RECONNECT, this.#tab.over);
+  async #reconnect(until = this.#tab.over) {
+    while (!(await this.#transact(STORE).catch(ignore))) await sleep(RECONNECT, until);
   }
 
   #close() {
@@ -79,6 +93,25 @@ export class Store {
    * @returns {Promise<{ record: Stored, changed: boolean }>}
    */
   async transact(id, next) {
+    try {
+      return await this.#transact(id, next);
+    } catch (error) {
+      const failure = error instanceof PaxosError ? error : failed(error);
+      if (failure.code === "Storage" && Object(error).name !== "QuotaExceededError") {
+        // A clearing aborts transactions before the tab notices it. With `rejoin`, only that lets callers go on.
+        const late = anySignal(this.#tab.over, AbortSignal.timeout(CLEARING));
+        await unlessAborted(this.#reconnect(late), late).catch(ignore);
+        this.#tab.over.throwIfAborted();
+      }
+      throw failure;
+    }
+  }
+
+  /**
+   * @param {IDBValidKey} id
+   * @param {(record: Stored) => Stored} [next]
+   */
+  async #transact(id, next) {
     for (let attempt = 1; ; attempt += 1) {
       await this.#tab.resumed;
       this.#tab.over.throwIfAborted();
@@ -93,7 +126,7 @@ export class Store {
         if (hasStalled || !isFinal) this.#close();
         // Only an open connection notices a clearing.
         if (hasStalled && !this.#tab.over.aborted) this.open().catch(ignore);
-        if (hasStalled || isFinal) throw error instanceof PaxosError ? error : failed(error);
+        if (hasStalled || isFinal) throw error;
       } finally {
         reading.abort();
       }
@@ -114,7 +147,7 @@ export class Store {
       const request = transaction.objectStore(STORE).get(id);
       // A read needs nothing more from this page, so it ends even if the page blocks now.
       if (!next) transaction.commit();
-      else this.#tab.frozen.addEventListener("abort", () => transaction.abort(), { signal: reading.signal });
+      else this.#tab.frozen.addEventListener("abort", () => abort(transaction), { signal: reading.signal });
       // Firefox completes a committed transaction even if its write failed.
       transaction.onabort = transaction.onerror = ({ target }) => reject(/** @type {IDBRequest} */ (target).error);
       // Chromium reads a large value from a file, and may deliver it after a committed transaction has completed.

@@ -9,6 +9,7 @@ import { DELETED, Database, result } from "../browser/database.js";
 import { onFreeze } from "../browser/page.js";
 import { clock } from "../common/clock.js";
 import { dataCleared, ignore } from "../common/errors.js";
+import { accessLost } from "../common/stall.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 
 /** Opening fails while the browser is clearing. A check retries at this interval and for this long, in milliseconds. */
@@ -34,6 +35,7 @@ export class SiteData {
   constructor(tab) {
     this.#tab = tab;
     onAbort([tab.leaving], () => this.#database?.close());
+    onAbort([tab.leaving], onAbort([accessLost], (/** @type {unknown} */ reason) => tab.leave(reason)));
     // A frozen page's connection would block a deletion.
     onFreeze((/** @type {boolean} */ isFrozen) => (isFrozen ? this.#database?.close() : this.check()), tab.leaving);
   }

@@ -118,13 +118,16 @@ globalThis.app = {
   /** Chromium caches the free space, until a write exceeds that. This one is too large to succeed. */
   refreshQuota: (size) =>
     new Promise((resolve) => {
-      const request = indexedDB.open("ballast");
-      request.onerror = () => resolve();
+      // A logout can cut the page itself off from IndexedDB.
+      const frame = document.head.appendChild(document.createElement("iframe"));
+      const done = () => resolve(frame.remove());
+      const request = frame.contentWindow.indexedDB.open("ballast");
+      request.onerror = done;
       request.onupgradeneeded = () => request.result.createObjectStore("ballast");
       request.onsuccess = () => {
         const transaction = request.result.transaction("ballast", "readwrite");
         transaction.objectStore("ballast").put(new Uint8Array(size), 0);
-        transaction.oncomplete = transaction.onabort = () => resolve();
+        transaction.oncomplete = transaction.onabort = done;
         request.result.close();
       };
     }),

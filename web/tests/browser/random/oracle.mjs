@@ -64,15 +64,16 @@ export class Oracle {
 
 function mayReject({ call, error: { isPaxosError, code, leaderLost } }) {
   if (!isPaxosError) return false;
-  if (code === "Closed" || code === "Storage") return true;
+  if (["Closed", "Storage", "Outdated"].includes(code)) return true;
   if (call.kind === "call") return leaderLost && !call.retry;
   return (call.kind === "lock" || call.kind === "release") && code === "LeaseEnded";
 }
 
 /** Whether a page may give up with this error, after these kinds of events. */
-export function mayGiveUp({ where, isPaxosError, code, dataCleared }, kinds) {
+export function mayGiveUp({ where, isPaxosError, code }, kinds) {
   if (!isPaxosError) return false;
   if (code === "Storage" && kinds.has("fill")) return true;
-  if (where === "join") return code === "Closed" ? kinds.has("back") : code === "Storage" && kinds.has("logout");
-  return kinds.has("logout") && (code === "Outdated" || Boolean(dataCleared));
+  if (code === "Outdated") return kinds.has("logout");
+  // The first `join` is a call like any other. After that, the page must go on.
+  return where === "join" && (code === "Closed" ? kinds.has("back") : code === "Storage" && kinds.has("logout"));
 }

@@ -1,0 +1,61 @@
+// Races between IndexedDB and a logout or freeze, which the random test meets only rarely.
+
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+
+import { ENTRIES, TIMEOUT, launch, open, serve } from "./setup.mjs";
+
+const browser = await launch();
+after(() => browser.close());
+
+for (const entry of Object.keys(ENTRIES)) {
+  test(`${entry}: a page that a logout cuts off from IndexedDB closes, and says why`, async (t) => {
+    const page = await open(t, browser, await serve(t), entry);
+    const code = await page.evaluate(async (timeout) => {
+      const cluster = await globalThis.paxoskv.join("app", { rejoin: true });
+      indexedDB.open = () => ({});
+      indexedDB.databases = () => new Promise(() => {});
+      await fetch("/logout");
+      return (await Promise.race([cluster.closed, new Promise((late) => setTimeout(late, timeout))]))?.code;
+    }, TIMEOUT);
+    assert.equal(code, "Outdated");
+  });
+}
+
+test("lite: a campaign whose write a logout aborts starts again", async (t) => {
+  const page = await open(t, browser, await serve(t), "lite");
+  const token = await page.evaluate(async (timeout) => {
+    const cluster = await globalThis.paxoskv.join("app", { rejoin: true });
+    const { put } = IDBObjectStore.prototype;
+    IDBObjectStore.prototype.put = function () {
+      IDBObjectStore.prototype.put = put;
+      // Keeps the transaction open until the browser aborts it.
+      this.transaction.commit = () => {};
+      const read = () => (this.get(0).onsuccess = read);
+      read();
+      fetch("/logout");
+    };
+    return (await cluster.election("leader").campaign(null, { timeout })).fencingToken;
+  }, TIMEOUT);
+  assert.equal(token, 0);
+});
+
+test("lite: freezing tolerates a transaction that has just been aborted", async (t) => {
+  const page = await open(t, browser, await serve(t), "lite");
+  const errors = [];
+  page.on("pageerror", (error) => errors.push(error));
+  await page.evaluate(async () => {
+    const cluster = await globalThis.paxoskv.join("app");
+    const { get } = IDBObjectStore.prototype;
+    IDBObjectStore.prototype.get = function (key) {
+      IDBObjectStore.prototype.get = get;
+      queueMicrotask(() => {
+        this.transaction.abort();
+        for (const type of ["freeze", "resume"]) document.dispatchEvent(new Event(type));
+      });
+      return get.call(this, key);
+    };
+    await cluster.put("key", 1);
+  });
+  assert.deepEqual(errors, []);
+});
