@@ -1,6 +1,6 @@
 // The page with React.
 
-import { join } from "paxoskv";
+import { PaxosError, join } from "paxoskv";
 import { useCluster, useKey, useLeader, useMessages, usePresence } from "paxoskv/react";
 import { useEffect, useLayoutEffect } from "react";
 import { createRoot } from "react-dom/client";
@@ -22,6 +22,13 @@ function App() {
   useLayoutEffect(() => held && hold("player", held, () => held.release()), [held]);
   return null;
 }
+
+// This is how `useMessages` reports that its mailbox has failed.
+addEventListener("error", (event) => {
+  if (!(event.error instanceof PaxosError)) return;
+  event.preventDefault();
+  fail("messages", event.error);
+});
 
 const onUncaughtError = (error) => fail("hook", error);
 createRoot(document.body, { onUncaughtError }).render(<App />);
