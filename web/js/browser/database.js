@@ -1,7 +1,7 @@
 // Databases and transactions of IndexedDB, as promises.
 
 import { describe, ignore, lacks } from "../common/errors.js";
-import { isStall, unlessCutOff, unlessStalled } from "../common/stall.js";
+import { closeIfDropped, isStall, unlessCutOff, unlessStalled } from "../common/stall.js";
 
 /** Why a database cannot be used any more. Safari closes databases while the device sleeps; all browsers do when the site's data are deleted. */
 export const DELETED = "it was deleted";
@@ -110,6 +110,7 @@ export class Database {
         transaction = this.#database.transaction(names, mode, { durability });
       }
       this.#transactions.add(transaction);
+      closeIfDropped(this.#database, transaction);
       const done = completion(transaction);
       const stores = Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)]));
       const working = Promise.resolve(work(stores, () => transaction.commit?.()));

@@ -1,6 +1,7 @@
 // Limits the wait for an event of IndexedDB, which a browser may never send.
 
 import { PaxosError, ignore } from "./errors.js";
+import { sleep } from "./sleep.js";
 import { unlessAborted } from "./waiting.js";
 
 /** Counted in ticks, so that a page which was paused does not give up on waking. The interval is in milliseconds. */
@@ -60,6 +61,60 @@ export function unlessCutOff(opening) {
     frame.contentWindow?.indexedDB.databases().then(() => (witnesses += 1), ignore);
   }, INTERVAL);
   return unlessStalled(unlessAborted(opening, accessLost)).finally(stop);
+}
+
+/** @type {WeakSet<IDBDatabase>} The connections that have answered, or whose first transaction is being watched. */
+const tried = new WeakSet();
+
+/**
+ * Chromium can drop a connection that it has opened during a clearing, without any event. This then dispatches the
+ * missing `close`. A transaction that only waits for another tab cannot be overtaken, so that tells the two apart.
+ *
+ * @param {IDBDatabase} database
+ * @param {IDBTransaction} transaction
+ */
+export async function closeIfDropped(database, transaction) {
+  if (tried.has(database) || !/Chrome\//.test(globalThis.navigator?.userAgent)) return;
+  tried.add(database);
+  const answered = new AbortController();
+  for (const type of ["success", "complete"]) transaction.addEventListener(type, () => answered.abort(), true);
+  transaction.addEventListener("abort", () => (tried.delete(database), answered.abort()));
+  database.addEventListener("close", () => answered.abort());
+  const pause = () => sleep(INTERVAL, answered.signal);
+  try {
+    do await pause();
+    while (!(await unlessCutOff(overtake(database.name))));
+    await pause();
+  } catch {
+    return;
+  }
+  database.close();
+  database.dispatchEvent(new Event("close"));
+}
+
+/**
+ * Resolves to true once all earlier transactions on a database are over, or it is gone.
+ *
+ * @param {string} name
+ * @returns {Promise<boolean>}
+ */
+function overtake(name) {
+  return new Promise((resolve) => {
+    const request = indexedDB.open(name);
+    request.onerror = (event) => (event.preventDefault(), resolve(false));
+    request.onupgradeneeded = () => (request.transaction?.abort(), resolve(true));
+    request.onsuccess = () => {
+      try {
+        const transaction = request.result.transaction([...request.result.objectStoreNames], "readwrite");
+        transaction.oncomplete = transaction.onabort = ({ type }) => resolve(type === "complete");
+        transaction.objectStore(String(transaction.objectStoreNames[0])).count(0);
+        transaction.commit();
+      } catch {
+        resolve(false);
+      }
+      request.result.close();
+    };
+  });
 }
 
 /** @param {unknown} error */

@@ -4,7 +4,7 @@
 import { PaxosError, dataCleared, ignore, invalid } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
-import { accessLost, isStall, unlessCutOff, unlessStalled } from "../common/stall.js";
+import { accessLost, closeIfDropped, isStall, unlessCutOff, unlessStalled } from "../common/stall.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 
 /** @typedef {import("./mutable.js").Stored | undefined} Stored */
@@ -145,6 +145,7 @@ export class Store {
       this.#tab.frozen.throwIfAborted();
       const transaction = database.transaction(STORE, next ? "readwrite" : "readonly", { durability: "strict" });
       const request = transaction.objectStore(STORE).get(id);
+      closeIfDropped(database, transaction);
       // A read needs nothing more from this page, so it ends even if the page blocks now.
       if (!next) transaction.commit();
       else this.#tab.frozen.addEventListener("abort", () => abort(transaction), { signal: reading.signal });

@@ -5,7 +5,7 @@
 // for this: a tab may have no seat, and another tab may already have filled them with a new cluster.
 
 import { randomHex } from "../browser/channel.js";
-import { DELETED, Database, result } from "../browser/database.js";
+import { CLOSED, DELETED, Database, result } from "../browser/database.js";
 import { onFreeze } from "../browser/page.js";
 import { clock } from "../common/clock.js";
 import { dataCleared, ignore } from "../common/errors.js";
@@ -47,6 +47,8 @@ export class SiteData {
   /** Reads the ID for the first time. If IndexedDB does not work, the seats report that. */
   async open() {
     this.#id = await this.#read().catch(() => undefined);
+    // Without an ID, this member would miss the next clearing.
+    if (this.#database?.end === CLOSED) this.#id = await this.#read().catch(() => undefined);
   }
 
   /** Makes the tab leave if the data is gone. Never rejects. */

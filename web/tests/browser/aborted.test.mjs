@@ -59,3 +59,27 @@ test("lite: freezing tolerates a transaction that has just been aborted", async 
   });
   assert.deepEqual(errors, []);
 });
+
+/** Runs in a page. The next connection that is used behaves as one that Chromium has dropped. */
+function dropNextConnection() {
+  const { transaction } = IDBDatabase.prototype;
+  IDBDatabase.prototype.transaction = function () {
+    IDBDatabase.prototype.transaction = transaction;
+    const store = { get: () => ({}) };
+    this.transaction = () => Object.assign(new EventTarget(), { objectStore: () => store, commit() {}, abort() {} });
+    return this.transaction();
+  };
+}
+
+for (const entry of Object.keys(ENTRIES)) {
+  test(`${entry}: a connection that is dropped without an event is replaced`, async (t) => {
+    const page = await open(t, browser, await serve(t), entry);
+    await page.evaluate(dropNextConnection);
+    const isWon = await page.evaluate(async (timeout) => {
+      const cluster = await globalThis.paxoskv.join("app", { timeout, defaultTimeout: timeout });
+      await cluster.get("key").catch(() => {});
+      return (await cluster.put("key", 1)).won;
+    }, TIMEOUT);
+    assert.ok(isWon);
+  });
+}
