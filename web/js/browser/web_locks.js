@@ -1,6 +1,6 @@
 // Web Locks. A lock has one holder at most among the tabs, and is free the moment that its holder closes, crashes or goes to another page.
 
-import { describe, ignore, lacks, refused } from "../common/errors.js";
+import { dataCleared, describe, ignore, lacks, refused } from "../common/errors.js";
 import { locks } from "../common/lock_manager.js";
 
 function manager() {
@@ -26,7 +26,10 @@ export function acquire(name, options = {}) {
       if (options.signal?.aborted) return reject(options.signal.reason);
       return new Promise((release) => resolve({ release: () => release(undefined), lost: lost.signal }));
     };
-    manager().request(name, options, hold).catch((error) => {
+    const used = manager();
+    used.request(name, options, hold).catch((error) => {
+      // Unlike a refusal, this lets a member join again.
+      if (used !== locks() && !options.signal?.aborted) reject(dataCleared("this site's data was deleted; join again"));
       reject(options.signal?.aborted ? options.signal.reason : refused(`Web Lock request failed: ${describe(error)}`));
       lost.abort();
     });

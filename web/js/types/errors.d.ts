@@ -17,7 +17,7 @@ export type ErrorCode =
   | "Storage"
   /** The cluster or the browser refuses this node, as in an insecure context or if the WebAssembly is missing. */
   | "Refused"
-  /** Another tab has a newer release of the package, which has taken over: reload the page. */
+  /** A tab with a newer release has taken over, or a clearing has cut this page or worker off: reload it. */
   | "Outdated"
   /** The call makes no sense as it stands, or has an option that its method does not have. */
   | "InvalidArgument"

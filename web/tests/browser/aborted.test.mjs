@@ -83,3 +83,22 @@ for (const entry of Object.keys(ENTRIES)) {
     assert.ok(isWon);
   });
 }
+
+test("paxoskv: a member joins again if its Web Locks are replaced while it joins", async (t) => {
+  const page = await open(t, browser, await serve(t), "paxoskv");
+  const isWon = await page.evaluate(async (defaultTimeout) => {
+    const { promise: cleared, resolve: onCleared } = Promise.withResolvers();
+    const cluster = await globalThis.paxoskv.join("app", { rejoin: true, defaultTimeout, onCleared });
+    await Promise.all([cleared, fetch("/logout")]);
+    await cluster.get("key");
+    const lender = document.querySelector("iframe");
+    const { locks } = lender.contentWindow.navigator;
+    const request = locks.request.bind(locks);
+    const interrupt = () => new Promise(() => setTimeout(() => lender.remove()));
+    locks.request = (name, ...rest) => (name.endsWith("/locks/queue") ? interrupt() : request(name, ...rest));
+    dispatchEvent(new Event("pagehide"));
+    dispatchEvent(new Event("pageshow"));
+    return (await cluster.put("key", 1)).won;
+  }, TIMEOUT);
+  assert.ok(isWon);
+});
