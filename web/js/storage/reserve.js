@@ -4,6 +4,7 @@
 
 import { Database, result } from "../browser/database.js";
 import { ignore } from "../common/errors.js";
+import { after } from "../common/sleep.js";
 import { unlessStalled } from "../common/stall.js";
 
 /** The size of the reserve, in bytes. */
@@ -14,6 +15,11 @@ const PIECE = 4 << 20;
 const RANDOM = 1 << 16;
 /** Firefox stores a record above this many bytes outside the database. */
 const OWN_FILE = 1 << 20;
+/** How long to wait for a database to open, in milliseconds. */
+const OPENING = 5_000;
+
+/** The error of an opening that has taken longer. */
+export const BLOCKED = new Error("another tab blocks the database");
 
 const isFirefox = () => /\bGecko\//.test(globalThis.navigator?.userAgent);
 
@@ -22,6 +28,19 @@ const nameOf = (cluster) => `paxoskv/${cluster}/reserve`;
 
 /** @param {IDBDatabase} database */
 const make = (database) => database.createObjectStore("bytes");
+
+/**
+ * A tab that was frozen while it used one of these databases blocks its deletion, and with that every later opening.
+ *
+ * @param {Database} database
+ * @param {string} name
+ */
+function open(database, name) {
+  return new Promise((resolve, reject) => {
+    const timer = after(OPENING, () => (database.close(), reject(BLOCKED)));
+    database.open(name, 1, make).then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
 
 /**
  * Bytes that the browser cannot compress.
@@ -68,7 +87,7 @@ function transact(database, request) {
 export async function probe(cluster, length) {
   const database = new Database("relaxed");
   try {
-    await database.open(nameOf(cluster), 1, make);
+    await open(database, nameOf(cluster));
     const hasReserve = await transact(database, (store) => result(store.count("reserve")));
     if (hasReserve && length === 0) return;
     const piece = noise(Math.min(length, PIECE));
@@ -99,7 +118,7 @@ export function release(cluster) {
 export async function compact(cluster) {
   if (isFirefox()) return;
   const name = `paxoskv/${cluster}/scratch`;
-  (await new Database().open(name, 1, ignore)).close();
+  (await open(new Database(), name)).close();
   const request = indexedDB.deleteDatabase(name);
   await unlessStalled(new Promise((done) => (request.onsuccess = request.onerror = request.onblocked = done)));
 }

@@ -15,7 +15,7 @@ import { clock } from "../common/clock.js";
 import { PaxosError, ignore } from "../common/errors.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 import { prune } from "./prune.js";
-import { RESERVE, compact, probe, release } from "./reserve.js";
+import { BLOCKED, RESERVE, compact, probe, release } from "./reserve.js";
 import { sealsBy } from "./seal.js";
 
 /** Bytes that a record takes besides its key and value, roughly. */
@@ -159,6 +159,7 @@ export class Room {
         // The quota may have shrunk below the reserve, so the next small write probes too.
         this.#seenAt = -1;
         if (isFull(error)) return false;
+        if (error === BLOCKED) break;
         await clock.sleep(pause, this.#tab.leaving);
       }
     }

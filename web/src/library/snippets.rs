@@ -43,6 +43,7 @@ ship! {
     "/js/common/options.js"
     "/js/common/realms.js"
     "/js/common/redial.js"
+    "/js/common/sleep.js"
     "/js/common/stall.js"
     "/js/common/versions.js"
     "/js/common/waiting.js"

@@ -102,3 +102,15 @@ test("paxoskv: a member joins again if its Web Locks are replaced while it joins
   }, TIMEOUT);
   assert.ok(isWon);
 });
+
+test("paxoskv: joins and writes go on while another tab blocks the reserve", async (t) => {
+  const page = await open(t, browser, await serve(t), "paxoskv");
+  const isWon = await page.evaluate(async (timeout) => {
+    // Like a frozen tab's, this connection ignores `versionchange`.
+    globalThis.blocker = indexedDB.open("paxoskv/app/reserve");
+    indexedDB.deleteDatabase("paxoskv/app/reserve");
+    const cluster = await globalThis.paxoskv.join("app", { timeout });
+    return (await cluster.put("key", 1, { timeout })).won;
+  }, TIMEOUT);
+  assert.ok(isWon);
+});
