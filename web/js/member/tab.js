@@ -217,7 +217,13 @@ export class Tab {
   }
 
   /** The node answers from its cache, which must not outlive the site's data. */
-  unlessCleared = (answer) => this.siteData?.doubt?.then(() => answer) ?? answer;
+  unlessCleared = (answer) => {
+    const check = () => {
+      if (this.leaving.reason?.dataCleared) throw this.leaving.reason;
+      return answer;
+    };
+    return this.siteData?.doubt?.then(check) ?? check();
+  };
 
   /** Rejects with an error. In a page that was left it would only be logged as uncaught, so it waits for the page's return. */
   fail = async (error) => {
