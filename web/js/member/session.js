@@ -25,7 +25,9 @@ class Message extends Handle {
     super();
     [this.#tab, this.#received] = [tab, received];
     const message = { from: decode(received.sender()), data: decode(received.data()) };
-    ({ from: this.from, data: this.data } = inboxes.get(tab)?.take(message.data) ?? message);
+    const { from, data } = inboxes.get(tab)?.take(message.data) ?? message;
+    this.from = from;
+    this.data = data;
     // It can be destructured, and the message can still be cloned.
     Object.defineProperty(this, "answer", { value: this.answer.bind(this), writable: true, configurable: true });
   }
