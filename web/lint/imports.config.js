@@ -28,7 +28,7 @@ const MAY_IMPORT = {
   "node/": [...MEMBER, "node/backup/", "node/disk/", "node/tls/"],
   "node/backup/": [...MEMBER, "node/disk/", "node/glue.js"],
   "node/tls/": ["node/disk/", "common/"],
-  "node/disk/": ["storage/", "common/"],
+  "node/disk/": ["storage/", "common/", "node/checksum.js"],
 
   "testing/": MEMBER,
   "member/": ["storage/", "browser/", "common/"],
