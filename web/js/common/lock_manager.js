@@ -12,7 +12,9 @@ import { onAbort, unlessAborted } from "./waiting.js";
 
 /** @type {Lender | undefined} Set once this realm's own locks have turned out to be outdated. */
 let lender;
-let replaced = new AbortController();
+/** @type {AbortController | undefined} Made on first use, because older workerd forbids that at the top level. */
+let replaced;
+const untilReplaced = () => (replaced ??= new AbortController()).signal;
 let lastCheck = Promise.resolve(true);
 /** @type {Map<string, string>} The ID of each cluster's data when this realm first joined it. */
 const firstIds = new Map();
@@ -23,8 +25,8 @@ export const locks = () => lender?.locks ?? globalThis.navigator?.locks;
 /** @param {Lender} [next] */
 function replace(next) {
   const [before, users] = [lender, replaced];
-  [lender, replaced] = [next, new AbortController()];
-  users.abort(dataCleared("this site's data was deleted, and with it these Web Locks; join again"));
+  [lender, replaced] = [next, undefined];
+  users?.abort(dataCleared("this site's data was deleted, and with it these Web Locks; join again"));
   before?.close();
   next?.ended.addEventListener("abort", () => lender === next && replace());
 }
@@ -69,10 +71,10 @@ const mayBeOutdated = () => Boolean(locks()) && /Chrome\//.test(navigator.userAg
  * @returns {Promise<AbortSignal>}
  */
 export async function renewLocks(signal, scope = "", dataId = undefined) {
-  if (!mayBeOutdated()) return replaced.signal;
+  if (!mayBeOutdated()) return untilReplaced();
   if (dataId && !firstIds.has(scope)) firstIds.set(scope, dataId);
   const isCurrent = await unlessAborted(checkInTurn(), signal);
-  if (isCurrent || !dataId || dataId === firstIds.get(scope)) return replaced.signal;
+  if (isCurrent || !dataId || dataId === firstIds.get(scope)) return untilReplaced();
   throw new PaxosError("Outdated", "this site's data was deleted, and with it these Web Locks: restart this worker");
 }
 

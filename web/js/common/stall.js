@@ -10,9 +10,11 @@ const INTERVAL = 1_000;
 /** How many new frames must get an answer from IndexedDB, while this page gets none. */
 const WITNESSES = 3;
 
-const cutOff = new AbortController();
+/** @type {AbortController | undefined} Made on first use, because older workerd forbids that at the top level. */
+let controller;
+const cutOff = () => (controller ??= new AbortController());
 /** Aborted once this page has lost its access to IndexedDB for good. Members must leave then. */
-export const accessLost = cutOff.signal;
+export const accessLost = () => cutOff().signal;
 
 /**
  * The outcome of a promise, unless that takes five minutes. A dialog in another tab can cause a shorter delay.
@@ -54,13 +56,13 @@ export function unlessCutOff(opening) {
     if (!hasAsked) indexedDB.databases().then(stop, stop);
     hasAsked = true;
     if (witnesses >= WITNESSES) {
-      cutOff.abort(new PaxosError("Outdated", "the browser has cut this page off from IndexedDB: reload the page"));
+      cutOff().abort(new PaxosError("Outdated", "the browser has cut this page off from IndexedDB: reload the page"));
     }
     frame?.remove();
     frame = parent.appendChild(document.createElement("iframe"));
     frame.contentWindow?.indexedDB.databases().then(() => (witnesses += 1), ignore);
   }, INTERVAL);
-  return unlessStalled(unlessAborted(opening, accessLost)).finally(stop);
+  return unlessStalled(unlessAborted(opening, accessLost())).finally(stop);
 }
 
 /** @type {WeakSet<IDBDatabase>} The connections that have answered, or whose first transaction is being watched. */

@@ -44,7 +44,7 @@ export class Store {
   constructor(tab) {
     this.#tab = tab;
     tab.over.addEventListener("abort", () => this.#close());
-    onAbort([tab.over], onAbort([accessLost], (/** @type {unknown} */ reason) => tab.leave(reason)));
+    onAbort([tab.over], onAbort([accessLost()], (/** @type {unknown} */ reason) => tab.leave(reason)));
   }
 
   /** Connects, unless it is connected. The tab leaves if its database was deleted, because tokens restart then. */

@@ -35,7 +35,7 @@ export class SiteData {
   constructor(tab) {
     this.#tab = tab;
     onAbort([tab.leaving], () => this.#database?.close());
-    onAbort([tab.leaving], onAbort([accessLost], (/** @type {unknown} */ reason) => tab.leave(reason)));
+    onAbort([tab.leaving], onAbort([accessLost()], (/** @type {unknown} */ reason) => tab.leave(reason)));
     // A frozen page's connection would block a deletion.
     onFreeze((/** @type {boolean} */ isFrozen) => (isFrozen ? this.#database?.close() : this.check()), tab.leaving);
   }
