@@ -18,6 +18,8 @@ const untilReplaced = () => (replaced ??= new AbortController()).signal;
 let lastCheck = Promise.resolve(true);
 /** @type {Map<string, string>} The ID of each cluster's data when this realm first joined it. */
 const firstIds = new Map();
+/** @type {Map<string, Promise<boolean>>} By the ID of a cluster's data. A check holds for as long as that data lasts. */
+const checks = new Map();
 
 /** @returns {LockManager} */
 export const locks = () => lender?.locks ?? globalThis.navigator?.locks;
@@ -28,7 +30,7 @@ function replace(next) {
   [lender, replaced] = [next, undefined];
   users?.abort(dataCleared("this site's data was deleted, and with it these Web Locks; join again"));
   before?.close();
-  next?.ended.addEventListener("abort", () => lender === next && replace());
+  next?.ended.addEventListener("abort", () => lender === next && (checks.clear(), replace()));
 }
 
 /** @param {Lender} fresh Whether it sees a lock that is held through `locks()`. */
@@ -58,6 +60,12 @@ async function check() {
 const checkInTurn = () =>
   (lastCheck = lastCheck.then(async () => (await check()) || (Boolean(globalThis.document) && check())));
 
+/** @param {string} dataId Members that join together share a check, so that they also take seats together. */
+async function checkOnce(dataId) {
+  if (!checks.has(dataId)) checks.set(dataId, checkInTurn());
+  return (await checks.get(dataId)) || (checks.delete(dataId), false);
+}
+
 /** Other browsers keep one set. */
 const mayBeOutdated = () => Boolean(locks()) && /Chrome\//.test(navigator.userAgent);
 
@@ -73,7 +81,7 @@ const mayBeOutdated = () => Boolean(locks()) && /Chrome\//.test(navigator.userAg
 export async function renewLocks(signal, scope = "", dataId = undefined) {
   if (!mayBeOutdated()) return untilReplaced();
   if (dataId && !firstIds.has(scope)) firstIds.set(scope, dataId);
-  const isCurrent = await unlessAborted(checkInTurn(), signal);
+  const isCurrent = await unlessAborted(dataId ? checkOnce(dataId) : checkInTurn(), signal);
   if (isCurrent || !dataId || dataId === firstIds.get(scope)) return untilReplaced();
   throw new PaxosError("Outdated", "this site's data was deleted, and with it these Web Locks: restart this worker");
 }
