@@ -113,6 +113,13 @@ export class Links {
     this.#left.abort();
   }
 
+  /** Closes the links to other pages. They come up again once this page handles messages. */
+  hangUp() {
+    for (const { number, channel } of this.#links.values()) {
+      if (channel) this.#close(number, { reason: "the page is frozen", retryAfter: SHORTEST });
+    }
+  }
+
   #send(number, frame) {
     const link = this.#links.get(number);
     if (link?.neighbour) link.neighbour.#receive(link.there, frame);

@@ -45,6 +45,12 @@ export function onFreeze(call, signal) {
   ["freeze", "resume"].forEach((event) => listen(event, heed, true, signal));
 }
 
+/**
+ * Calls a function after those of `onFreeze`, and after the promises that they have resolved.
+ * @type {(call: () => void, signal: AbortSignal) => void}
+ */
+export const afterFreeze = (call, signal) => globalThis.document?.addEventListener("freeze", call, { signal });
+
 /** The work that waits while the page is frozen; none while it is not. */
 let missed;
 let isHeeded = false;

@@ -405,6 +405,7 @@ class Election extends Handle {
 
   async #campaign(value, options) {
     const [item, checked] = [encode(value), read("campaign", options, `steal ${HELD}`)];
+    this.#tab.hasCampaigned = true;
     const prepare = (core, timeout) => core.campaign(this.#name, item, timeout, checked.steal ?? false);
     const take = fromCluster(this.#tab, checked, prepare);
     const wait = (signal) => hold(this.#tab, take, { ...checked, signal, value: item });

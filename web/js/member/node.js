@@ -26,6 +26,8 @@ export class Node {
   storeEnd;
   /** The name of the Web Lock that it holds among tabs. */
   lockName;
+  /** @type {Links | undefined} Its links among tabs. */
+  tabLinks;
 
   #disk;
   #links;
@@ -80,7 +82,7 @@ export class Node {
     const context = { cluster: name, seat: this.seat, signal, connect, fail };
     const start = async () => links(context);
     const started = await unlessAborted(start().catch(fail), ...unwanted, this.#stop.signal);
-    if (tabs) this.lockName = started.lockName;
+    if (tabs) [this.tabLinks, this.lockName] = [started, started.lockName];
   }
 
   get hasEnded() {

@@ -3,7 +3,7 @@
 // Among tabs, the node that calls go to has no seat: it goes on, with its sessions, when the tab gets a seat or gives one up.
 
 import { agreeOnLocks } from "../browser/lock_ways.js";
-import { onFreeze, onHide, restored } from "../browser/page.js";
+import { afterFreeze, onFreeze, onHide, restored } from "../browser/page.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, closed, ignore } from "../common/errors.js";
 import { compareLocks, locks, renewLocks } from "../common/lock_manager.js";
@@ -47,6 +47,8 @@ export class Tab {
   /** Whether it left because the application asked it to. */
   hasQuit = false;
   isFrozen = false;
+  /** Whether calls to a leader may reach it. */
+  hasCampaigned = false;
   /** Notified when any of this changes, and `version` counts that. */
   changes = new Changes();
   version = 0;
@@ -67,6 +69,8 @@ export class Tab {
     // This listener comes before those of the transports, since a goodbye needs their links.
     onHide((event) => this.#hide(event), this.#over.signal);
     onFreeze((isFrozen) => this.#freeze(isFrozen), this.#over.signal);
+    // A request that is sent to a frozen leader fails only when its link closes.
+    afterFreeze(() => this.hasCampaigned && this.node.tabLinks?.hangUp(), this.#over.signal);
   }
 
   /** Starts the node for calls: in a seat, whose lock it may have, or without one. Then it waits for one of the `others`. */
