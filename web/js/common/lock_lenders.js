@@ -9,8 +9,8 @@ import { unlessAborted } from "./waiting.js";
  * @property {() => void} close
  */
 
-/** How long a worker may take to start, in milliseconds. */
-const STARTING = 10_000;
+/** How long a worker may take to start, in seconds. They are counted, so that a busy parent does not give up. */
+const STARTING = 10;
 
 /** Replies with `[id, kind, value]`. A second message with a request's ID withdraws it, or releases its lock. */
 const SCRIPT = `const ends = new Map();
@@ -71,10 +71,11 @@ export function workerLender() {
   } finally {
     URL.revokeObjectURL(url);
   }
-  const timer = setTimeout(() => end.abort(), STARTING);
+  let seconds = 0;
+  const timer = setInterval(() => ++seconds < STARTING || end.abort(), 1_000);
   worker.onerror = (event) => (event.preventDefault(), end.abort());
-  end.signal.addEventListener("abort", () => (clearTimeout(timer), worker.terminate()));
-  worker.addEventListener("message", () => clearTimeout(timer), { once: true });
+  end.signal.addEventListener("abort", () => (clearInterval(timer), worker.terminate()));
+  worker.addEventListener("message", () => clearInterval(timer), { once: true });
   return lend(locksOf(worker), end);
 }
 

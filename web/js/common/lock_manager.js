@@ -15,11 +15,17 @@ let lender;
 /** @type {AbortController | undefined} Made on first use, because older workerd forbids that at the top level. */
 let replaced;
 const untilReplaced = () => (replaced ??= new AbortController()).signal;
-let lastCheck = Promise.resolve(true);
+/** @type {Promise<AbortSignal | undefined>} */
+let lastCheck = Promise.resolve(undefined);
 /** @type {Map<string, string>} The ID of each cluster's data when this realm first joined it. */
 const firstIds = new Map();
-/** @type {Map<string, Promise<boolean>>} By the ID of a cluster's data. A check holds for as long as that data lasts. */
+/** @type {Map<string, typeof lastCheck>} The pending checks, by the ID of a cluster's data. */
 const checks = new Map();
+/** @type {WeakSet<object>} The reasons for leaving a set. They do not show that the member's own data is gone. */
+export const replacements = new WeakSet();
+
+const outdated = () =>
+  new PaxosError("Outdated", "this site's data was deleted, and with it these Web Locks: restart this worker");
 
 /** @returns {LockManager} */
 export const locks = () => lender?.locks ?? globalThis.navigator?.locks;
@@ -28,9 +34,11 @@ export const locks = () => lender?.locks ?? globalThis.navigator?.locks;
 function replace(next) {
   const [before, users] = [lender, replaced];
   [lender, replaced] = [next, undefined];
-  users?.abort(dataCleared("this site's data was deleted, and with it these Web Locks; join again"));
+  const reason = dataCleared("this site's data was deleted, and with it these Web Locks; join again");
+  replacements.add(reason);
+  users?.abort(reason);
   before?.close();
-  next?.ended.addEventListener("abort", () => lender === next && (checks.clear(), replace()));
+  next?.ended.addEventListener("abort", () => lender === next && replace());
 }
 
 /** @param {Lender} fresh Whether it sees a lock that is held through `locks()`. */
@@ -39,7 +47,7 @@ function sharesLocks(fresh) {
   return locks().request(name, {}, async () => (await fresh.locks.query()).held?.some((lock) => lock.name === name));
 }
 
-/** Switches to the current set. Resolves to false if there is no way to see it. */
+/** Switches to the current set. Resolves to a signal for its replacement, unless there is no way to see it. */
 async function check() {
   /** @type {Lender | undefined} */
   let fresh;
@@ -47,10 +55,12 @@ async function check() {
   try {
     // Frameworks that hydrate a whole document tolerate a frame in its head, but routers may remove one from there.
     fresh = document ? frameLender(document.head ?? document.documentElement) : workerLender();
-    if (!(await sharesLocks(fresh))) replace(document ? frameLender(document.documentElement) : fresh);
-    return true;
+    const used = untilReplaced();
+    if (await sharesLocks(fresh)) return used;
+    replace(document ? frameLender(document.documentElement) : fresh);
+    return untilReplaced();
   } catch {
-    return false;
+    return undefined;
   } finally {
     if (fresh !== lender) fresh?.close();
   }
@@ -58,12 +68,12 @@ async function check() {
 
 /** The application may remove a frame at any time, so a page's check is repeated once. */
 const checkInTurn = () =>
-  (lastCheck = lastCheck.then(async () => (await check()) || (Boolean(globalThis.document) && check())));
+  (lastCheck = lastCheck.then(async () => (await check()) ?? (globalThis.document && check())));
 
 /** @param {string} dataId Members that join together share a check, so that they also take seats together. */
-async function checkOnce(dataId) {
-  if (!checks.has(dataId)) checks.set(dataId, checkInTurn());
-  return (await checks.get(dataId)) || (checks.delete(dataId), false);
+function checkTogether(dataId) {
+  if (!checks.has(dataId)) checks.set(dataId, checkInTurn().finally(() => checks.delete(dataId)));
+  return checks.get(dataId);
 }
 
 /** Other browsers keep one set. */
@@ -81,9 +91,11 @@ const mayBeOutdated = () => Boolean(locks()) && /Chrome\//.test(navigator.userAg
 export async function renewLocks(signal, scope = "", dataId = undefined) {
   if (!mayBeOutdated()) return untilReplaced();
   if (dataId && !firstIds.has(scope)) firstIds.set(scope, dataId);
-  const isCurrent = await unlessAborted(dataId ? checkOnce(dataId) : checkInTurn(), signal);
-  if (isCurrent || !dataId || dataId === firstIds.get(scope)) return untilReplaced();
-  throw new PaxosError("Outdated", "this site's data was deleted, and with it these Web Locks: restart this worker");
+  const current = await unlessAborted(dataId ? checkTogether(dataId) : checkInTurn(), signal);
+  if (!current && dataId && dataId !== firstIds.get(scope)) throw outdated();
+  const used = current ?? untilReplaced();
+  used.throwIfAborted();
+  return used;
 }
 
 /**
@@ -95,10 +107,18 @@ export async function renewLocks(signal, scope = "", dataId = undefined) {
 export function compareLocks(name, over) {
   if (!mayBeOutdated()) return;
   const channel = new BroadcastChannel("paxoskv-locks");
-  /** @param {unknown} announced */
+  /** @type {unknown} */
+  let missed;
+  /** @param {string} announced */
   const compare = async (announced) => {
     const { held = [] } = await locks().query();
-    if (!over.aborted && !held.some((lock) => lock.name === announced)) await checkInTurn();
+    const names = held.map((lock) => lock.name);
+    if (over.aborted || names.includes(announced)) return;
+    // A lock that is announced again was not merely released.
+    if (!(await checkInTurn()) && announced === missed) replaced?.abort(outdated());
+    missed = announced;
+    // The other member may be the one with the old set. A page that was frozen may not have its lock back yet.
+    if (!over.aborted && names.includes(name)) channel.postMessage(name);
   };
   channel.onmessage = ({ data }) => compare(data).catch(ignore);
   channel.postMessage(name);

@@ -1,6 +1,7 @@
 // How a handle with `rejoin` gets from one member to the next, in lite and in the full builds.
 
 import { messageOf, throwUncaught } from "./errors.js";
+import { replacements } from "./lock_manager.js";
 import { sleep } from "./sleep.js";
 import { unlessAborted } from "./waiting.js";
 import { warn } from "./warn.js";
@@ -39,7 +40,8 @@ export class Rejoin {
    * @param {string | undefined} dataId Identifies the data that it used.
    * @param {() => Promise<string | undefined>} join Resolves to the next member's `dataId`.
    */
-  async next({ dataCleared }, dataId, join) {
+  async next(reason, dataId, join) {
+    const dataCleared = reason.dataCleared && !(dataId && replacements.has(reason));
     if (dataCleared) this.#reportClearing();
     for (let pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
       // The member may have heard of `pagehide` before this object.

@@ -21,13 +21,15 @@ let hasAskedToPersist = false;
 export async function start(plan, signals) {
   if (plan.locksSeats && !plan.memory && plan.seats.length > 0 && plan.persist) askToPersist();
   const takesSeat = plan.locksSeats && !plan.tabs && !plan.isSpare;
-  if (takesSeat) await unlessAborted(renewLocks(), ...signals);
+  const replaced = takesSeat ? await unlessAborted(renewLocks(), ...signals) : undefined;
   for (let others = plan.seats; ; ) {
     const lock = takesSeat ? await tryLowest(plan.name, others) : undefined;
     others = others.filter((/** @type {number} */ seat) => seat !== lock?.seat);
     const tab = new Tab(plan);
     // If the caller gives up meanwhile, the node must end, and leave its store to the caller's next try.
     const stop = onAbort(signals, () => (tab.leave(), tab.node?.stop()));
+    // The seat's lock is of that set, even if the tab then finds a later one.
+    onAbort([tab.leaving], onAbort([replaced], (/** @type {unknown} */ reason) => tab.leave(reason)));
     try {
       await tab.start(plan.locksSeats || plan.isSpare ? lock?.seat : plan.seats[0], lock, others);
       if (plan.tabs) endAbandoned(tab);

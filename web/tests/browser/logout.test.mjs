@@ -79,7 +79,7 @@ for (const entry of Object.keys(ENTRIES)) {
     const origin = await serve(t, { "/strict": STRICT });
     const older = await open(t, browser, `${origin}/strict`, entry);
     await older.evaluate(enter);
-    assert.equal(await older.evaluate(() => document.querySelectorAll("iframe").length), 0);
+    await until(() => older.evaluate(() => document.querySelectorAll("iframe").length === 0));
     for (const times of [1, 2]) {
       const newer = await logOut(t, origin, entry);
       await hasRejoined(older, times);
@@ -100,12 +100,43 @@ for (const entry of Object.keys(ENTRIES)) {
     await agree(older, newer);
 
     const hasStopped = await older.evaluate(() => globalThis.cluster.lock("job", ({ signal }) => {
-      document.querySelector("iframe").remove();
+      document.querySelector("html > iframe").remove();
       return (globalThis.wasAborted = signal.aborted);
     }).catch(() => globalThis.wasAborted));
     assert.ok(hasStopped, "removing the frame ends its locks at once");
     await agree(older, newer);
+    assert.equal((await stateOf(older)).clearings, 0);
   });
+
+  test(`${entry}: a page that removes each new frame does not join with its old Web Locks`, async (t) => {
+    const origin = await serve(t);
+    const older = await open(t, browser, origin, entry);
+    await older.evaluate(async () => {
+      await navigator.locks.request("own", () => {});
+      const remove = () => document.querySelector("html > iframe")?.remove();
+      new MutationObserver(remove).observe(document.documentElement, { childList: true });
+    });
+    await logOut(t, origin, entry);
+    assert.equal(await older.evaluate(() => globalThis.paxoskv.join("app").catch(({ code }) => code)), "Storage");
+  });
+
+  for (const joinsFirst of [true, false]) {
+    const order = joinsFirst ? "before" : "after";
+    test(`${entry}: a shared worker with old Web Locks that joins ${order} a page cannot stay beside it`, async (t) => {
+      const origin = await serve(t, { "/worker.js": workerFor(entry) });
+      const shared = await startWorker(await open(t, browser, origin), "SharedWorker");
+      await shared.evaluate(() => navigator.locks.request("own", () => {}));
+      const newer = await logOut(t, origin, entry);
+      const reasons = [];
+      const keep = (reason) => reasons.push(reason.message ?? reason);
+      for (const realm of joinsFirst ? [shared, newer] : [newer, shared]) {
+        const closed = () => realm.evaluate(() => globalThis.cluster.closed.then(({ message }) => message));
+        await realm.evaluate(enter).then(() => void closed().then(keep, keep), keep);
+      }
+      // With seats, either may also lose its stores to the other first.
+      assert.match(await until(() => reasons[0]), /restart this worker|has taken this store over/);
+    });
+  }
 
   test(`${entry}: pages that were frozen or cached during a logout agree with a new one`, async (t) => {
     const origin = await serve(t);
