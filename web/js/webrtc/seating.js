@@ -110,7 +110,8 @@ export class Seating {
     onHide(() => over.abort(), over.signal);
     deferDeletion(tab, over.signal);
     onAbort([tab.leaving], async () => {
-      if (!this.handsOver || !this.hasStore || this.#room.options.handOver === false) return over.abort();
+      const hasData = this.hasStore && !tab.leaving.reason.dataCleared;
+      if (!this.handsOver || !hasData || this.#room.options.handOver === false) return over.abort();
       passesStore = await isStoreAwaited(tab);
       if (passesStore) return awake.abort();
       this.#isLeaving = true;

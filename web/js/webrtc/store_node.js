@@ -68,6 +68,8 @@ export class StoreNode {
   /** @type {(seat: number | undefined, setup: object, links?: unknown) => Promise<void>} */
   async #start(seat, setup, links) {
     const tab = this.#tab;
+    // After a clearing, this page's Web Lock excludes no newer page, and an opening would take that page's store.
+    if (tab.hasJoined) await tab.siteData?.check();
     this.#signal.throwIfAborted();
     const plan = { ...tab.plan, links, store: seat && deviceStore(tab), setup: { ...tab.plan.setup, ...setup } };
     const node = await Node.start({ plan, changed: () => tab.changed() }, seat, [this.#signal]);
@@ -101,7 +103,8 @@ export class StoreNode {
     // This also gives the browser time to report that another tab has taken the store, or that the data was cleared.
     await clock.sleep(RETRY, this.#signal);
     this.#signal.throwIfAborted();
-    // Safari closes databases while the device sleeps.
-    if (reason.code !== "Refused" && node.storeEnd !== CLOSED) throw reason;
+    // Safari closes databases while the device sleeps. A tab that is leaving can no longer tell that from a clearing.
+    const mayReopen = node.storeEnd === CLOSED && !this.#tab.leaving.aborted;
+    if (reason.code !== "Refused" && !mayReopen) throw reason;
   }
 }

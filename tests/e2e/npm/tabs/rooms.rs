@@ -127,6 +127,67 @@ fn a_frozen_or_silent_tab_passes_the_seat_on() {
     }
 }
 
+/// From now on, `opened` counts the page's openings of the device's store.
+const COUNT_OPENINGS: &str = "
+    const open = indexedDB.open.bind(indexedDB);
+    window.opened = 0;
+    indexedDB.open = (name, version) => ((opened += name.endsWith('/1')), open(name, version))";
+
+/// Chromium may cut a page off from IndexedDB if it runs during the clearing. Only a frozen page can surely join again.
+#[track_caller]
+pub(super) fn closes_for_logout(tab: &Tab, script: &str) {
+    let thrown = tab.throws(script);
+    let reasons = ["this site's data was deleted", "cut this page off from IndexedDB"];
+    assert!(reasons.iter().any(|reason| thrown.message.contains(reason)), "{thrown}");
+}
+
+/// After a logout, old pages have other Web Locks than new ones: see `docs/internals/web-locks.md`.
+#[test]
+fn a_logout_leaves_the_store_and_locks_to_new_pages() {
+    let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&[]));
+    let sites = [(); 2].map(|()| Site::new());
+    let [host, holder, older] = [0, 1, 1].map(|site| open(&browser, &sites[site]));
+    let ticket = create(&host, &address);
+    let hold = "await new Promise((got, failed) =>
+         cluster.lock('door', (held) => new Promise(() => got((window.held = held)))).catch(failed))";
+    join(&holder, &ticket);
+    holder.run(hold);
+    join(&older, &ticket);
+    older.run(COUNT_OPENINGS);
+    older.freeze(true);
+    holder.run("await fetch('/logout')");
+    closes_for_logout(&holder, "throw await cluster.closed");
+    assert_eq!(holder.run("return held.signal.aborted"), true);
+
+    let newer = open(&browser, &sites[1]);
+    join(&newer, &ticket);
+    newer.run(hold);
+    newer.run("await until(cluster.statuses(), () => cluster.hasStore)");
+    older.freeze(false);
+    fails(&older, "throw await cluster.closed", "Storage", "this site's data was deleted");
+    assert_eq!(older.run("return opened"), 0);
+
+    join(&older, &ticket);
+    assert_eq!(older.run("return cluster.lock('door', { ifAvailable: true }, Boolean)"), false);
+    assert_eq!(older.run("return cluster.hasStore"), false);
+    assert_ne!(older.run("return cluster.memberId"), newer.run("return cluster.memberId"));
+}
+
+#[test]
+fn a_logout_ends_a_hand_over() {
+    let (browser, (running, address)) = (Browser::start(Kind::Chromium), relay(&[]));
+    let sites = [(); 2].map(|()| Site::new());
+    let [host, guest] = sites.each_ref().map(|site| open(&browser, site));
+    let create = "return (window.cluster = await rooms.createRoom({ relay: given, shrink: true })).ticket";
+    join(&guest, &host.run_with(create, json!(address)));
+    // Without a relay, the hand-over waits.
+    drop(running);
+    host.run("await until(cluster.networks(), ({ signalling }) => signalling === 'unreachable')");
+    host.run(COUNT_OPENINGS);
+    host.run("await Promise.all([cluster.leave(), fetch('/logout'), cluster.closed])");
+    assert_eq!(host.run("return opened"), 0);
+}
+
 #[test]
 fn the_rest_start_again_with_the_keys_of_the_last_seat() {
     let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&[]));
