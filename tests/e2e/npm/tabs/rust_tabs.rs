@@ -6,6 +6,7 @@ use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 use xtask::rust_tabs::{BUILD, EXAMPLE};
 
+use super::rooms::closes_for_logout;
 use crate::manual::recipes::evict;
 use crate::releases::frozen::root;
 use crate::storage::quota::{QUOTA, limited_browser, set_quota};
@@ -279,6 +280,34 @@ fn cleared_storage_stops_the_node(kind: Kind) {
     assert_eq!(tabs[1].run("return held.is_held()"), false);
     tabs[1].join("demo", json!({}));
     assert_eq!(tabs[1].put("key", json!(2))["won"], true);
+}
+
+/// After a logout, old pages have other Web Locks than new ones: see `docs/internals/web-locks.md`.
+#[test]
+fn old_and_new_pages_share_locks_after_a_logout() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
+    let [holder, older] = joined(&browser, &site);
+    holder.run(HOLD);
+    holds_seats(&older, 1);
+    older.freeze(true);
+    holds_seats(&holder, 3);
+    holder.run("await fetch('/logout')");
+    closes_for_logout(&holder, "await stopped()");
+    assert_eq!(holder.run("return held.is_held()"), false);
+
+    let [newer] = joined(&browser, &site);
+    newer.run(HOLD);
+    older.freeze(false);
+    fails(&older, "stopped()", "Storage", "this site's data was deleted");
+    older.join("demo", json!({ "session_silence": 3_600_000 }));
+    // With Web Locks of its own, the old page would take all three seats.
+    holds_seats(&newer, 2);
+    holds_seats(&older, 1);
+    assert_eq!(older.run("return call('lock', ['door'], { ifAvailable: true })"), Json::Null);
+    assert_eq!(newer.run("return held.is_held()"), true);
+    let waiting = older.start(HOLD);
+    newer.close();
+    waiting.end();
 }
 
 fn only_writes_that_do_not_fit_fail(kind: Kind) {
