@@ -37,6 +37,10 @@ fn tabs_that_press_at_once_show_one_winner() {
         }
         one.run("new BroadcastChannel('go').postMessage(0)");
         assert_one_winner(&[&one, &two], round);
+        for tab in [&one, &two] {
+            tab.shows("#buzzer-key:not([hidden]) .shown", &format!(r#"{{"round": {round}, "winner""#));
+            tab.shows("#keys-count", "1 key");
+        }
         two.click("#next-round");
     }
     one.close();
@@ -52,4 +56,19 @@ fn tabs_that_press_at_once_show_one_winner() {
     );
     let expected = ["The seats are connected, and sync before they vote", "There is no quorum: 1 of 3 seats"];
     assert_eq!(logged, json!(expected));
+
+    // Seats 8 and 9 both look lost, but only 9 stays so. A timer for seat 8 would fire first.
+    let logged = two.run(
+        "const { logChanges } = await import(new URL('status.js', location.href));
+         const status = (...states) =>
+             ({ quorum: true, clusterSize: 9, seats: states.map((state, at) => ({ seat: at + 8, state })) });
+         logChanges(status('connected', 'connected'), status('lost', 'lost'));
+         logChanges(status('lost', 'lost'), status('connected', 'lost'));
+         const losses = () => [...timeline.children]
+             .map((line) => [line.dataset.kind, line.lastChild.textContent])
+             .filter(([, text]) => /^Seat [89] is not/.test(text));
+         while (!losses().length) await new Promise((later) => setTimeout(later, 30));
+         return losses()",
+    );
+    assert_eq!(logged, json!([["wrong", "Seat 9 is not responding"]]));
 }

@@ -42,6 +42,9 @@ fn health_follows_the_cluster_and_writes_nothing() {
         seat(number, ".lag", "none");
         seat(number, ".path", link);
     }
+    let address_row = "#health-seats [data-seat='3'] + .address code";
+    let address = format!("ws://{}", cluster.address(3));
+    tab.shows(address_row, &address);
     tab.shows("#holders-note", "2 held.");
     tab.shows("#holders tr:first-child th:not(:has(img))", r"<img src=x>\u{202e}gol");
     tab.shows("#holders tr:first-child .holder", "anna");
@@ -75,6 +78,7 @@ fn health_follows_the_cluster_and_writes_nothing() {
 
     cluster.kill(3);
     seat(3, ".vote", "down");
+    tab.shows(address_row, &address);
     tab.shows("#findings [data-check=seats] p", "seats: this node has no vote from seat 3;");
     cluster.kill(2);
     tab.shows("#verdict[data-level=problem] h2", "No quorum");

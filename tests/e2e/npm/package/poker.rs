@@ -128,9 +128,11 @@ fn play(players: [&Player; 3]) {
     for (card, player) in (1..).zip(players) {
         player.vote(1, card);
     }
-    for player in players {
+    for (who, player) in players.into_iter().enumerate() {
         player.sees(".players li", &EVERYBODY);
+        player.sees(".players [aria-current=true]", &[EVERYBODY[who]]);
         player.sees("fieldset li", &["✓ Anna", "✓ Bert", "✓ Cleo"]);
+        player.sees(".votes [aria-current=true]", &[&format!("✓ {}", NAMES[who])]);
         player.tab.run("while (!cluster.seat) await new Promise((go) => setTimeout(go, 30))");
     }
 }
