@@ -104,8 +104,34 @@ document.addEventListener("freeze", () => (isFrozen = true), { capture: true });
 document.addEventListener("resume", () => (isFrozen = false), { capture: true });
 addEventListener("pageshow", ({ persisted }) => report("shown", { persisted }));
 
+/** Resolves to how far a write to a database gets within a second. */
+const tryDatabase = (indexedDB, name) =>
+  new Promise((resolve) => {
+    let progress = "does not open";
+    sleep(1_000).then(() => resolve(progress));
+    const request = indexedDB.open(name);
+    request.onupgradeneeded = () => (request.transaction.abort(), resolve("does not exist"));
+    request.onsuccess = ({ target: { result } }) => {
+      progress = "blocks transactions";
+      result.transaction([...result.objectStoreNames], "readwrite").oncomplete = () => resolve("works");
+      result.close();
+    };
+  });
+
+/** Describes the site's Web Locks and databases as a new page sees them, for the report of a failure. */
+async function blockers() {
+  const { navigator, indexedDB } = document.head.appendChild(document.createElement("iframe")).contentWindow;
+  const locks = Object.entries(await navigator.locks.query()).flatMap(([kind, all]) =>
+    all.map(({ clientId, mode, name }) => `${clientId.slice(0, 4)} ${kind} ${mode} ${name}`),
+  );
+  const names = ["site", "reserve", "nodes", "queue", 1, 2, 3].map((name) => `paxoskv/app/${name}`);
+  const databases = await Promise.all(names.map(async (name) => `${name} ${await tryDatabase(indexedDB, name)}`));
+  return [...locks.sort(), ...databases].join("\n");
+}
+
 globalThis.app = {
   make,
+  blockers,
   start: (calls) => calls.forEach(make),
   state: () => ({ ...state, pending: [...pending], holds: [...holds.values()].map(({ name }) => name) }),
 

@@ -41,7 +41,7 @@ export class Run {
   }
 
   #note(line) {
-    this.#log[1].push(line);
+    this.#log[1].push(`${Math.round(performance.now())} ${line}`);
   }
 
   /** Fails at a violation, or if `work` hangs. */
@@ -206,11 +206,13 @@ export class Run {
     return this.#until(`the broadcast ${sent}`, hasHeard);
   }
 
-  /** The latest reports, and the state of each tab. */
+  /** The latest reports, the state of each tab, and what the tabs may be waiting for. */
   async describe() {
-    const state = (tab) => Promise.race([tab.app("state").catch(String), sleep(5_000, "no answer", { ref: false })]);
-    const describe = async (tab) => `${tab.name}: ${tab.absence ?? JSON.stringify(await state(tab))}`;
-    return [...this.#log.flat(), ...(await Promise.all(this.#tabs.map(describe)))].join("\n");
+    const ask = (tab, what) => Promise.race([tab.app(what).catch(String), sleep(5_000, "no answer", { ref: false })]);
+    const describe = async (tab) => `${tab.name}: ${tab.absence ?? JSON.stringify(await ask(tab, "state"))}`;
+    const states = await Promise.all(this.#tabs.map(describe));
+    const [tab] = this.#present;
+    return [...this.#log.flat(), ...states, tab && (await ask(tab, "blockers"))].join("\n");
   }
 
   async close() {
