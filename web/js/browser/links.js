@@ -58,7 +58,7 @@ export class Links {
   /** Joins the tabs of a cluster, as a node of a page. */
   static async open({ cluster, seat, signal, connect }, page = (ownPage ??= randomHex(8))) {
     const links = new Links(`paxoskv/${cluster}`, page + randomHex(8), Boolean(seat), connect);
-    const lock = await acquire(links.lockName);
+    const lock = await acquire(links.lockName, { signal });
     try {
       links.#begin(lock);
     } catch (error) {

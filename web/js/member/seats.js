@@ -9,7 +9,7 @@ import { holders, onRequest, takeByForce, tryLowest, waitForAny } from "../brows
 import { SeatPings, answerPings } from "../browser/seat_pings.js";
 import { clock } from "../common/clock.js";
 import { ignore } from "../common/errors.js";
-import { nextTurn } from "../common/waiting.js";
+import { nextTurn, unlessAborted } from "../common/waiting.js";
 import { IndexedDb } from "../storage/indexed_db.js";
 import { dataDeleted } from "../storage/site_data.js";
 import { removals } from "./calls.js";
@@ -80,7 +80,9 @@ export class Seats {
     this.#there = this.#size = Math.max(0, ...wanted);
     tab.leaving.addEventListener("abort", () => {
       this.#line?.abort();
-      this.#held.forEach((node) => node.leave());
+      // A goodbye waits for the store, which may never answer during a clearing.
+      const mayWait = plan.memory || !tab.leaving.reason.dataCleared;
+      this.#held.forEach((node) => (mayWait && node.status ? node.leave() : node.stop()));
     });
     // What a seat in memory has promised would be lost.
     if (!plan.memory) onFreeze((isFrozen) => this.#freeze(isFrozen), tab.leaving);
@@ -292,19 +294,18 @@ export class Seats {
 
   /** Waits for the end of a node in a seat, and lets go of the seat. */
   async #outlive(node, lock) {
-    const { name, memory, wasm, fills } = this.#plan;
-    const store = () => new IndexedDb(name, node.seat, wasm.checksum);
+    const { memory, fills } = this.#plan;
     let reason = await node.ended;
     // Its store may have noticed before the lock that another tab has the seat.
     if (reason.code === "Storage") await nextTurn();
     if (node.storeEnd === CLOSED) await this.#tab.siteData?.check();
     const isTaken = lock.lost.aborted;
     const mayOpen = () => !isTaken && !this.#tab.leaving.aborted && !this.#awake.signal.aborted;
-    const isDeleted = node.storeEnd === DELETED || (node.storeEnd === CLOSED && mayOpen() && (await store().isEmpty().catch(ignore)));
+    const isDeleted = node.storeEnd === DELETED || (node.storeEnd === CLOSED && mayOpen() && (await this.#useStore(node.seat, "isEmpty")));
     if (isDeleted) reason = dataDeleted();
     // The store is of no use to anybody. Without seat 1 a new one would begin another cluster.
     const isReplaced = removals.has(reason) && (memory || (fills && node.seat > 1));
-    if (isReplaced && !memory && mayOpen()) await store().clear().catch(ignore);
+    if (isReplaced && !memory && mayOpen()) await this.#useStore(node.seat, "clear");
     // The store is closed, so another tab may open it.
     lock.release();
     this.#held = this.#held.filter((other) => other !== node);
@@ -315,6 +316,17 @@ export class Seats {
     else if (!isReplaced) this.#judge(node, reason);
     this.#tab.changed();
     return reason;
+  }
+
+  /**
+   * Gives up if the tab leaves or is frozen, since the seat's next holder would wait for the transaction.
+   * @type {(seat: number, method: "isEmpty" | "clear") => Promise<boolean | void>}
+   */
+  async #useStore(seat, method) {
+    const store = new IndexedDb(this.#plan.name, seat, this.#plan.wasm.checksum);
+    const outcome = await unlessAborted(store[method](), this.#tab.leaving, this.#awake.signal).catch(ignore);
+    store.close();
+    return outcome;
   }
 
   /** Decides what follows from the end of a node in a seat. */

@@ -46,9 +46,10 @@ export class SiteData {
 
   /** Reads the ID for the first time. If IndexedDB does not work, the seats report that. */
   async open() {
-    this.#id = await this.#read().catch(() => undefined);
+    const read = () => unlessAborted(this.#read(), this.#tab.leaving).catch(() => undefined);
+    this.#id = await read();
     // Without an ID, this member would miss the next clearing.
-    if (this.#database?.end === CLOSED) this.#id = await this.#read().catch(() => undefined);
+    if (this.#database?.end === CLOSED) this.#id = await read();
   }
 
   /** Makes the tab leave if the data is gone. Never rejects. */
@@ -66,7 +67,7 @@ export class SiteData {
   async #isGone(late) {
     while (this.#database?.end !== DELETED) {
       if (late.aborted || this.#tab.isFrozen || this.#tab.leaving.aborted) return false;
-      const id = await unlessAborted(this.#read(), late).catch(ignore);
+      const id = await unlessAborted(this.#read(), late, this.#tab.leaving).catch(ignore);
       if (id && !this.#database?.end) return id !== this.#id;
       await clock.sleep(RETRY, late);
     }
