@@ -1,5 +1,6 @@
 // Databases and transactions of IndexedDB, as promises.
 
+import { createIfMissing } from "../common/creation.js";
 import { describe, ignore, lacks } from "../common/errors.js";
 import { closeIfDropped, isStall, unlessCutOff, unlessStalled } from "../common/stall.js";
 
@@ -60,9 +61,11 @@ export class Database {
     let upgrade;
     try {
       if (!globalThis.indexedDB) throw new DOMException(lacks("IndexedDB"), "NotSupportedError");
+      const fill = ({ result, transaction }) => make(result, (upgrade = transaction));
+      await createIfMissing(name, version, fill);
       const request = indexedDB.open(name, version);
       request.onblocked = () => console.warn("paxoskv: a hung tab of an older release blocks the database: reload or close it");
-      request.onupgradeneeded = () => ((upgrade = request.transaction), make(request.result, upgrade));
+      request.onupgradeneeded = () => fill(request);
       this.#database = await opened(request);
     } catch (error) {
       if (error?.name === "VersionError") this.end ??= NEWER;

@@ -1,6 +1,7 @@
 // The IndexedDB store of "paxoskv/lite". It reconnects when the browser drops the connection, as Safari does while the
 // device sleeps, and leaves no transaction open while the page is frozen, which would block all other tabs.
 
+import { createIfMissing } from "../common/creation.js";
 import { PaxosError, dataCleared, ignore, invalid } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
@@ -21,6 +22,13 @@ const failed = (error) => new PaxosError("Storage", `the store failed: ${error}`
 
 /** @type {WeakSet<IDBDatabase>} The connections that the browser has closed. */
 const closed = new WeakSet();
+
+/** @param {IDBOpenDBRequest} request */
+function make({ result }) {
+  result.createObjectStore(STORE);
+  // It stays empty. Its name distinguishes this database from a deleted one.
+  result.createObjectStore(crypto.randomUUID());
+}
 
 /** @param {IDBTransaction} transaction */
 function abort(transaction) {
@@ -55,16 +63,13 @@ export class Store {
   }
 
   /** @returns {Promise<IDBDatabase>} */
-  #connect() {
+  async #connect() {
+    await createIfMissing(this.#tab.scope, undefined, make).catch((error) => Promise.reject(failed(error)));
     return new Promise((resolve, reject) => {
       const request = indexedDB.open(this.#tab.scope);
       const leave = () => this.#tab.leave(dataCleared("the site's data was deleted"));
       request.onerror = () => reject(failed(request.error));
-      request.onupgradeneeded = () => {
-        request.result.createObjectStore(STORE);
-        // It stays empty. Its name distinguishes this database from a deleted one.
-        request.result.createObjectStore(crypto.randomUUID());
-      };
+      request.onupgradeneeded = () => make(request);
       request.onsuccess = () => {
         const identity = String([...request.result.objectStoreNames]);
         if (identity !== (this.identity ??= identity)) leave();

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 
-import { TIMEOUT, freeze, launch, open, serve, until } from "./setup.mjs";
+import { ENTRIES, TIMEOUT, freeze, launch, open, serve, until } from "./setup.mjs";
 
 const browser = await launch();
 after(() => browser.close());
@@ -33,3 +33,60 @@ test("a call fails with leaderLost if the leader is frozen before it answers", a
   await freeze(leader, false);
   assert.equal(await caller.evaluate(call, "quick"), "answer");
 });
+
+/** Runs in a page. Joins, and prolongs the creation of each database until the page has been frozen. */
+function joinSlowly() {
+  const slowDown = ({ IDBFactory: { prototype } }) => {
+    const { open } = prototype;
+    prototype.open = function (...given) {
+      const request = open.apply(this, given);
+      request.addEventListener("upgradeneeded", () => {
+        const store = request.result.createObjectStore("slow");
+        const spin = () => globalThis.isSlow && (store.count().onsuccess = spin);
+        globalThis.isCreating = Boolean(spin());
+      });
+      return request;
+    };
+  };
+  const { appendChild } = document.head;
+  document.head.appendChild = (frame) => (appendChild.call(document.head, frame), slowDown(frame.contentWindow), frame);
+  slowDown(globalThis);
+  globalThis.isSlow = true;
+  document.addEventListener("resume", () => (globalThis.isSlow = false));
+  globalThis.joining = globalThis.paxoskv.join("app");
+}
+
+for (const entry of Object.keys(ENTRIES)) {
+  test(`${entry}: a tab joins while another is frozen in the creation of a database`, async (t) => {
+    const origin = await serve(t);
+    const [other, frozen] = [await open(t, browser, origin, entry), await open(t, browser, origin, entry)];
+    await frozen.evaluate(joinSlowly);
+    await until(() => frozen.evaluate(() => globalThis.isCreating));
+    await freeze(frozen);
+    await other.evaluate(async (timeout) => {
+      await (await globalThis.paxoskv.join("app", { timeout })).put("key", 1, { timeout });
+    }, TIMEOUT / 4);
+    await freeze(frozen, false);
+    assert.equal(await frozen.evaluate(async () => (await (await globalThis.joining).get("key")).value), 1);
+  });
+}
+
+for (const [database, name] of Object.entries({ "the site's database": "site", "a seat's store": "1" })) {
+  test(`a tab that has woken leaves although ${database} does not open`, async (t) => {
+    const page = await member(t, await serve(t));
+    await page.evaluate((name) => {
+      const { open } = IDBFactory.prototype;
+      IDBFactory.prototype.open = function (...given) {
+        return given[0] === `paxoskv/app/${name}` ? (globalThis.swallowed = {}) : open.apply(this, given);
+      };
+    }, name);
+    await freeze(page);
+    await freeze(page, false);
+    const holdsSeat = async () => (await navigator.locks.query()).held.some(({ name }) => name.includes("/seat/"));
+    await until(async () => (await page.evaluate(holdsSeat)) && page.evaluate(() => globalThis.swallowed));
+    // The check of the site's data gives up after 5 s.
+    const leave = () =>
+      Promise.race([globalThis.cluster.leave(), new Promise((end) => setTimeout(end, 3_000, "late"))]);
+    assert.equal(await page.evaluate(leave), undefined);
+  });
+}
