@@ -11,11 +11,17 @@ import { held, whenFree } from "./web_locks.js";
 /** How long it takes at most until all seats have noticed that a node has ended, in milliseconds. */
 const NOTICED = 60_000;
 
-async function transact(cluster, mode, work) {
+async function transact(cluster, mode, work, retry = (attempt) => attempt()) {
   const database = new Database();
   try {
-    await database.open(`paxoskv/${cluster}/nodes`, 1, (made) => made.createObjectStore("nodes"));
-    return await database.transact(mode, ({ nodes }) => work(nodes));
+    await retry(() => database.open(`paxoskv/${cluster}/nodes`, 1, (made) => made.createObjectStore("nodes")));
+    // Without the commit, a tab that is frozen now would block the others.
+    const run = ({ nodes }, commit) => {
+      const outcome = work(nodes);
+      commit();
+      return outcome;
+    };
+    return await retry(() => database.transact(mode, run));
   } catch {
     return undefined;
   } finally {
@@ -23,9 +29,9 @@ async function transact(cluster, mode, work) {
   }
 }
 
-/** Enters a node. */
-export function enter(cluster, incarnation, lockName) {
-  return transact(cluster, "readwrite", (nodes) => nodes.put(lockName, incarnation));
+/** Enters a node. `retry` is that of `room.js`. */
+export function enter(cluster, incarnation, lockName, retry) {
+  return transact(cluster, "readwrite", (nodes) => nodes.put(lockName, incarnation), retry);
 }
 
 /** Tells a seat which of the nodes that were entered end, or have ended. Later these are removed, unless the seat has `ended` before. */

@@ -28,6 +28,8 @@ export class Node {
   lockName;
   /** @type {Links | undefined} Its links among tabs. */
   tabLinks;
+  /** @type {Promise<unknown> | undefined} Resolves once later seats can find out that it has ended. */
+  entered;
 
   #disk;
   #links;
@@ -63,7 +65,7 @@ export class Node {
     }
     if (tabs && seat) watchEnds(name, node.#links, node.#stop.signal);
     if (!seat) node.incarnation = decode(wasm.incarnation(entropy));
-    if (tabs && !seat) enter(name, node.incarnation, node.lockName);
+    if (tabs && !seat) node.entered = enter(name, node.incarnation, node.lockName, tab.retry);
     node.ended = node.#run(() => tab.changed());
     return node;
   }

@@ -20,6 +20,9 @@ import { Spare } from "./spare.js";
 /** The turns of microtasks that a page has for its goodbyes when it is left. */
 const TURNS = 32;
 
+/** How long joining waits for the node's record in `ended.js`, in milliseconds. */
+const ENTERING = 3_000;
+
 /** The default of `maxValue`, in bytes. */
 const MAX_VALUE = 1 << 20;
 
@@ -96,6 +99,9 @@ export class Tab {
     const seated = this.seats?.takeFirst();
     this.closed = this.#run(lock, seated);
     await seated;
+    // The sessions of a node that is lost before this would last for the whole grace.
+    const entered = (late) => unlessAborted(this.node.entered, late, this.leaving).catch(ignore);
+    if (this.node.entered) await clock.within(ENTERING, ignore, entered);
     await this.changes.until(() => this.node.status || this.node.hasEnded);
     if (!this.node.status || this.leaving.aborted) throw await this.closed;
     this.hasJoined = true;
@@ -157,6 +163,8 @@ export class Tab {
     this.holdings.forEach((owner) => owner.lose("frozen"));
     this.lockRequests.forEach((request) => request.cancel());
     this.queue?.close();
+    // A tab that is leaving has released `locks/queue`, so `outwaitOlderTabs` would wait for its nodes.
+    if (this.leaving.aborted) this.seats?.nodes.forEach((node) => node.stop());
     if (this.plan.tabs && this.node) abandon(this);
   }
 

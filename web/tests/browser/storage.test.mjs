@@ -65,3 +65,26 @@ for (const entry of Object.keys(ENTRIES)) {
     assert.equal(code, "Storage");
   });
 }
+
+test("a leader that crashes right after joining is replaced without the grace", async (t) => {
+  const origin = await serve(t);
+  const [first, next] = [await open(t, browser, origin, "paxoskv"), await open(t, browser, origin, "paxoskv")];
+  const lead = async (timeout) => {
+    await (await globalThis.paxoskv.join("app")).election("e").campaign(0, { timeout });
+  };
+  await first.evaluate(() => {
+    const { open } = IDBFactory.prototype;
+    IDBFactory.prototype.open = function (name, version) {
+      const request = open.call(this, name, version);
+      const delay = (event) => (event.stopImmediatePropagation(), setTimeout(() => request.onsuccess(), 1_500));
+      if (name.endsWith("/nodes")) request.addEventListener("success", delay);
+      return request;
+    };
+  });
+  const session = await first.createCDPSession();
+  await first.evaluate(lead, TIMEOUT);
+  const crashed = new Promise((resolve) => first.once("error", resolve));
+  session.send("Page.crash").catch(() => {});
+  await crashed;
+  await next.evaluate(lead, TIMEOUT / 4);
+});
