@@ -3,8 +3,9 @@
 // The message goes out once, on a channel. So it also reaches members that are frozen, which hold no presence lock. The
 // sender waits only for the members that hold one. Tabs of 0.1.1 do not listen to the channel, and each gets a `send`.
 
+import { ignore } from "./errors.js";
 import { sleep } from "./sleep.js";
-import { onAbort, unlessAborted } from "./waiting.js";
+import { onAbort } from "./waiting.js";
 import { warn } from "./warn.js";
 
 /** @typedef {{ from: string, data: any }} Broadcast */
@@ -111,8 +112,21 @@ export class Broadcasts {
         () => void (call.confirmed += 1),
         (error) => (MISSED.includes(error?.code) && !signal.aborted ? undefined : Promise.reject(error)),
       );
-    const sent = listed.then((all) => Promise.all(all.filter(({ listens }) => !message || !listens).map(reach)));
-    await unlessAborted(Promise.all([sent, replied]), signal);
+    let stop = ignore;
+    try {
+      // In Firefox, the further promises of `unlessAborted` and `Promise.all` would make a burst a third slower.
+      await new Promise((resolve, reject) => {
+        stop = onAbort([signal], reject);
+        /** @param {Recipient[]} all */
+        const finish = (all) => {
+          const sends = all.filter(({ listens }) => !message || !listens).map(reach);
+          (sends.length ? Promise.all([...sends, replied]) : replied).then(resolve, reject);
+        };
+        listed.then(finish).catch(reject);
+      });
+    } finally {
+      stop();
+    }
     return call.confirmed;
   }
 
@@ -123,6 +137,8 @@ export class Broadcasts {
     // A member that is listed before the post was listening before it, and so will reply.
     const listed = Promise.resolve().then(() => ((this.#batch = undefined), others()));
     const replied = listed.then((all) => this.#publish(calls, all, timeout, others));
+    // The calls report the error, but may get it from `listed`.
+    replied.catch(ignore);
     return (this.#batch = { calls, timeout, listed, replied });
   }
 
