@@ -33,6 +33,7 @@ ship! {
     "/js/common/checked_signal.js"
     "/js/common/clock.js"
     "/js/common/clock_worker.js"
+    "/js/common/creation.js"
     "/js/common/decode.js"
     "/js/common/dispose.js"
     "/js/common/encode.js"
