@@ -48,6 +48,31 @@ function checkLoaded(wasm) {
   return wasm;
 }
 
+/**
+ * Chromium may never finish a streaming compilation that a freeze has interrupted, so each `resume` starts another.
+ *
+ * @param {URL} url
+ * @returns {Promise<WebAssembly.Module | Response>} A response that cannot be streamed is left to the bindings.
+ */
+function compileDespiteFreezes(url) {
+  const done = new AbortController();
+  const compile = async () => {
+    const response = await fetch(url);
+    const canStream = response.ok && response.headers.get("content-type") === "application/wasm";
+    return canStream ? WebAssembly.compileStreaming(response) : response;
+  };
+  return new Promise((resolve, reject) => {
+    compile().then(resolve, reject);
+    document.addEventListener("resume", () => compile().then(resolve, reject), { signal: done.signal });
+  }).finally(() => done.abort());
+}
+
+/** @param {URL} url The bindings await the result only if the page has not called `init`, so it is lazy. */
+function sourceAt(url) {
+  if (!globalThis.document || !("onfreeze" in document)) return url;
+  return { then: (resolve, reject) => compileDespiteFreezes(url).then(resolve, reject) };
+}
+
 /** Loads it from the address that `locate` returns, unless the page has called `init` before. */
 export async function load(wasm, locate, folder = buildOf(wasm)) {
   if (isWorkerd()) return checkLoaded(wasm);
@@ -57,7 +82,7 @@ export async function load(wasm, locate, folder = buildOf(wasm)) {
     // Node's fetch reads no files.
     const bytes = url.protocol === "file:" && globalThis["process"].getBuiltinModule("node:fs/promises").readFile(url);
     if (bytes) bytes.catch(ignore);
-    await wasm.default({ module_or_path: bytes || url });
+    await wasm.default({ module_or_path: bytes || sourceAt(url) });
     return wasm;
   } catch (cause) {
     if (/CSP|unsafe-eval/.test(cause?.message)) {

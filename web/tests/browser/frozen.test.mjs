@@ -90,3 +90,19 @@ for (const [database, name] of Object.entries({ "the site's database": "site", "
     assert.equal(await page.evaluate(leave), undefined);
   });
 }
+
+test("a tab joins after a freeze has interrupted the compilation of its WebAssembly", async (t) => {
+  const page = await open(t, browser, await serve(t), "paxoskv");
+  await page.evaluate((timeout) => {
+    const { compileStreaming, instantiateStreaming } = WebAssembly;
+    WebAssembly.compileStreaming = WebAssembly.instantiateStreaming = () => {
+      Object.assign(WebAssembly, { compileStreaming, instantiateStreaming });
+      return (globalThis.swallowed = new Promise(() => {}));
+    };
+    globalThis.joining = globalThis.paxoskv.join("app", { timeout });
+  }, TIMEOUT / 4);
+  await until(() => page.evaluate(() => Boolean(globalThis.swallowed)));
+  await freeze(page);
+  await freeze(page, false);
+  await page.evaluate(async () => void (await globalThis.joining));
+});
