@@ -24,7 +24,10 @@ export async function createIfMissing(name, version, make) {
   if (Array.isArray(all) && all.some((found) => found.name === name)) return;
   const [frame, over] = [document.head.appendChild(document.createElement("iframe")), new AbortController()];
   const isFrozen = await new Promise((resolve, reject) => {
-    const request = /** @type {Window} */ (frame.contentWindow).indexedDB.open(name, version);
+    const view = /** @type {Window} */ (frame.contentWindow);
+    // The application may remove the frame.
+    view.onpagehide = ({ persisted }) => persisted || resolve(false);
+    const request = view.indexedDB.open(name, version);
     request.onupgradeneeded = () => make(request);
     request.onsuccess = () => resolve(false);
     request.onerror = () => reject(request.error);
