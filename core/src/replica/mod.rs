@@ -185,6 +185,7 @@ impl Replica {
             query: 0,
             counters: Counters::default(),
             copying: Vec::new(),
+            rests_until: None,
             probes: Probes::new(rules),
             pace: Pace::default(),
             settings,

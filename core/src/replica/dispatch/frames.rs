@@ -87,6 +87,13 @@ impl Replica {
         }
     }
 
+    pub(super) fn handle_heartbeat(&mut self, link: LinkId, number: u64, relay: &[Seat]) {
+        let Some(peer) = self.peers.greeted_as(link) else { return };
+        let (cx, electorate) = (&mut self.cx, self.peers.electorate());
+        let granted = extension::grant(cx, electorate, &mut self.registers, peer.incarnation, number);
+        self.detector.handle_heartbeat(cx, electorate, link, granted, relay);
+    }
+
     fn handle_handshake(&mut self, link: LinkId, message: Message) {
         let peer = self.peers.greeted_as(link);
         match message {
@@ -145,9 +152,9 @@ impl Replica {
             }
             Message::Voting { votes } => self.peers.record_voting(cx, link, votes),
             Message::Heartbeat { number, relay } => {
-                let electorate = self.peers.electorate();
-                let granted = extension::grant(cx, electorate, &mut self.registers, peer.incarnation, number);
-                self.detector.handle_heartbeat(cx, electorate, link, granted, &relay);
+                if !relay.is_empty() || !self.collect_heartbeat(link, number) {
+                    self.handle_heartbeat(link, number, &relay);
+                }
             }
             Message::HeartbeatAck { number, seat, terms } => {
                 self.handle_ack(link, Beat::from_wire(number), seat, terms)

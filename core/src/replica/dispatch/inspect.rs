@@ -83,6 +83,7 @@ impl Replica {
             timers: _,
             probes: _,
             pace: _,
+            rests_until: _,
             // Reseeded for each input.
             random: _,
             // They do not affect behaviour.

@@ -95,6 +95,7 @@ impl Replica {
             Timer::ReadBackups => self.backups.readers.serve(cx, self.registers.records()),
             Timer::Retention => self.expire_rows(),
             Timer::Heartbeat => self.sessions.heartbeat_due(cx, electorate),
+            Timer::CollectedHeartbeats => self.handle_collected_heartbeats(),
             Timer::Suspend => self.sessions.check_suspension(cx),
             Timer::OpenSession(n) => self.sessions.time_out(cx, electorate, n),
         }

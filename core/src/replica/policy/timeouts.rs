@@ -41,6 +41,12 @@ pub(crate) fn before_observers_ballot(cx: &Context) -> Option<Duration> {
     cx.probes.is_isolated().then(|| cx.probes.round_trip().saturating_add(cx.settings.backoff))
 }
 
+/// Whether an attempt that waits for an entry's end does without its periodic read. A resting seat is linked to all
+/// others, and catching up brings it any end that it has missed.
+pub(crate) fn skips_recheck(cx: &Context) -> bool {
+    cx.is_resting()
+}
+
 /// The wait for a proposer to announce its decision, after which a voter finishes the ballot.
 pub(crate) fn announcement(cx: &Context) -> Duration {
     cx.settings.finish_after

@@ -66,9 +66,15 @@ pub(crate) struct Context {
     pub(crate) copying: Vec<(LinkId, Duration)>,
     pub(crate) probes: Probes,
     pub(crate) pace: Pace,
+    /// When the periodic timers are due, while this node rests: see `dispatch::rest`.
+    pub(crate) rests_until: Option<Duration>,
 }
 
 impl Context {
+    pub(crate) fn is_resting(&self) -> bool {
+        self.rests_until.is_some()
+    }
+
     /// Records a seat's report that it is catching up. The seat repeats it with each ping until it has caught up.
     pub(crate) fn record_catching_up(&mut self, link: LinkId) {
         self.copying.retain(|(other, until)| *other != link && self.now < *until);
@@ -209,6 +215,7 @@ impl Context {
             query: 0,
             counters: Counters::default(),
             copying: Vec::new(),
+            rests_until: None,
             probes: Probes::new(rules),
             pace: Pace::default(),
             settings,

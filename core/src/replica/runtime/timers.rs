@@ -29,6 +29,8 @@ pub(crate) enum Timer {
     CheckLeases,
     /// The next heartbeat of this node's sessions.
     Heartbeat,
+    /// A resting seat handles the heartbeats that it has collected.
+    CollectedHeartbeats,
     /// No quorum has acknowledged a heartbeat in time, so the sessions are suspended.
     Suspend,
     /// Opening the session with this number has timed out.

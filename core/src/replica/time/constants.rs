@@ -22,6 +22,12 @@ pub(crate) mod rest {
 
     /// The longest rest. A seat still [confirms a watch](super::walks::CONFIRM_AFTER) before its observer gives up.
     pub(crate) const MAX_REST: Duration = Duration::from_secs(3);
+
+    /// The length of a round of heartbeats. A session that opens during one can take this much longer.
+    pub(crate) const ROUND: Duration = Duration::from_millis(100);
+
+    /// How far into a round a heartbeat is due, so that a timer which is slightly early does not miss it.
+    pub(crate) const ROUND_MARGIN: Duration = Duration::from_millis(10);
 }
 
 /// Forwarded calls.

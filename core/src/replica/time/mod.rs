@@ -16,6 +16,8 @@ pub(crate) mod constants;
 mod distance;
 mod pace;
 mod probes;
+mod rounds;
 
 pub(crate) use pace::{Measured, Pace};
 pub(crate) use probes::{ProbeTask, Probes};
+pub(crate) use rounds::Rounds;

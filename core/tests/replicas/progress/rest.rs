@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use paxoskv_core::replica::Input;
-use paxoskv_core::wire::Outcome;
-use paxoskv_core::{CallId, Lease, Rules};
+use paxoskv_core::wire::{Op, Outcome, Turn};
+use paxoskv_core::{CallId, Entry, Lease, RequestId, Rules, Value};
 use paxoskv_support::stepped::{get, key, put, watch};
 
 use super::world::{MS, SECOND, World};
@@ -20,13 +20,38 @@ fn idle(attested: bool, idle_for: u64) -> World {
     world.settings.session_grace = Duration::from_secs(90);
     world.settings.suspend_after = Duration::from_secs(75);
     world.begin(3);
-    world.input(OBSERVER, Input::OpenSession { call: CallId(u64::MAX), timeout: None });
-    assert!(world.until(SECOND, |world| world.session.is_some()));
-    let lease = world.session.unwrap().lease();
+    let lease = open_session(&mut world, OBSERVER);
     assert!(world.run(OBSERVER, put(&key("lock"), "held", vec![lease]), 1));
     world.call(OBSERVER, watch(&key("watched")));
     world.pass(idle_for);
     world
+}
+
+fn open_session(world: &mut World, name: u8) -> Lease {
+    world.session = None;
+    world.input(name, Input::OpenSession { call: CallId(u64::MAX), timeout: None });
+    assert!(world.until(SECOND, |world| world.session.is_some()));
+    world.session.unwrap().lease()
+}
+
+/// Queues a node for the observer's key, with a session of its own.
+fn queue(world: &mut World, name: u8) -> CallId {
+    let leases = vec![open_session(world, name)];
+    let entry = Entry { value: Value::new(&name).unwrap(), leases, request: RequestId([name + 1; 16]) };
+    world.call(name, Op::Put { id: key("lock"), entry, within: None, turn: Some(Turn::Last) })
+}
+
+/// Queues four more observers and each seat, at uneven intervals. Returns their names and calls, in order.
+fn add_waiters(world: &mut World) -> Vec<(u8, CallId)> {
+    let waiters = [5, 2, 6, 3, 7, 1, 8].map(|name| {
+        if name > OBSERVER {
+            world.start(name, None);
+        }
+        world.pass(3_300 * MS);
+        (name, queue(world, name))
+    });
+    world.pass(30 * SECOND);
+    waiters.into()
 }
 
 /// Worlds at each second of a rest.
@@ -57,6 +82,49 @@ fn idle_nodes_rest_only_on_attested_links() {
     assert!(frames < 520 && ticks < 120, "{frames} frames, {ticks} ticks");
     assert_eq!(world.closed, 0);
     assert!(world.state.is_none_or(|state| state.suspensions == 0));
+}
+
+#[test]
+fn sessions_and_waiters_cost_a_resting_seat_one_batch_per_round() {
+    let mut world = idle(true, 0);
+    add_waiters(&mut world);
+    // Eight rounds. A seat acknowledges its own session at once, in a batch of its own.
+    world.batches = 0;
+    world.pass(75 * SECOND);
+    assert_eq!(world.batches, 8 * 3 * 2);
+}
+
+#[test]
+fn a_resting_owner_can_always_stand_still_for_a_minute() {
+    let mut world = idle(true, 0);
+    assert!(!world.until(100 * SECOND, |world| world.time_to_suspension(OBSERVER) < 65 * SECOND));
+}
+
+#[test]
+fn waiters_keep_their_order_through_a_rest() {
+    let mut world = idle(true, 0);
+    let waiters = add_waiters(&mut world);
+    let mut holder = OBSERVER;
+    for (name, call) in waiters {
+        world.pass(40 * SECOND);
+        world.input(holder, Input::CloseSession { n: 0 });
+        assert!(world.finish(&[call], 200 * MS), "{name}");
+        holder = name;
+    }
+}
+
+#[test]
+fn a_waiter_whose_resting_seat_misses_the_end_still_gets_its_turn() {
+    for seat in 1..=3 {
+        let mut world = idle(true, 0);
+        let call = queue(&mut world, seat);
+        world.pass(30 * SECOND);
+        world.deaf = Some(seat);
+        world.input(OBSERVER, Input::CloseSession { n: 0 });
+        assert!(!world.finish(&[call], 3 * SECOND));
+        world.deaf = None;
+        assert!(world.finish(&[call], 4 * SECOND));
+    }
 }
 
 #[test]

@@ -58,6 +58,8 @@ pub(super) struct World {
     pub(super) hung: Option<u8>,
     /// Whether frames with an observer's request are lost.
     pub(super) loses_requests: bool,
+    /// A node whose incoming frames are lost.
+    pub(super) deaf: Option<u8>,
     /// Pairs of nodes that are not dialled, the lower one first.
     blocked: BTreeSet<(u8, u8)>,
     pub(super) now: u64,
@@ -65,6 +67,7 @@ pub(super) struct World {
     pub(super) frames: usize,
     /// The turns that only a timer has caused.
     pub(super) ticks: usize,
+    pub(super) batches: usize,
     /// The batches that have written anything.
     pub(super) writes: usize,
     /// The links that nodes have closed.
@@ -141,6 +144,12 @@ impl World {
         self.nodes.values().map(|node| node.replica.counters().ballots).sum()
     }
 
+    /// How long a node could stand still without its sessions being suspended.
+    pub(super) fn time_to_suspension(&self, name: u8) -> u64 {
+        let until = self.nodes[&name].replica.answered_until().unwrap_or_default();
+        (until.as_micros() as u64).saturating_sub(self.now)
+    }
+
     pub(super) fn input(&mut self, name: u8, input: Input) {
         self.post(name, self.now, input);
     }
@@ -206,6 +215,9 @@ impl World {
 
     fn send(&mut self, from: u8, link: LinkId, sent: u64, input: Input) {
         let Some(to) = self.links.get(&link).map(|(one, other)| one + other - from) else { return };
+        if self.deaf == Some(to) && matches!(input, Input::Frame { .. }) {
+            return;
+        }
         let at = sent + self.jittered(self.delays_of(&[from, to]).one_way);
         let at = *self.arrivals.entry((from, to)).and_modify(|last| *last = at.max(*last)).or_insert(at);
         self.post(to, at, input);
@@ -255,6 +267,7 @@ impl World {
                 Output::Persist(_) if self.hung == Some(name) => {}
                 Output::Persist(batch) => {
                     let is_empty = batch.puts.is_empty() && batch.removes.is_empty();
+                    self.batches += 1;
                     self.writes += usize::from(!is_empty);
                     let took = if is_empty { 0 } else { self.jittered(delays.sync) };
                     self.post(name, now + took, Input::Persisted);

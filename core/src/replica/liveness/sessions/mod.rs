@@ -335,7 +335,7 @@ impl Sessions {
         }
         let timeout =
             self.acknowledged.map_or(self.suspend_after, |last| last.timeout.min(self.suspend_after));
-        let interval = self.schedule.interval(cx.now, timeout);
+        let interval = self.schedule.interval(cx, timeout);
         // Retry sooner while suspended, because there may have been no seat that could reply.
         let interval = if self.suspended { interval.min(cx.settings.heartbeat) } else { interval };
         cx.timers.set(cx.after(interval), Timer::Heartbeat);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::Context;
+use crate::replica::time::Rounds;
 use crate::replica::time::constants::schedule::{IDLE_FOR, MAX_INTERVAL, NEW_FOR};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
@@ -47,8 +48,11 @@ impl Schedule {
         self.epoch = self.epoch.max(Some(epoch));
     }
 
-    pub(super) fn interval(&self, now: Duration, suspend_after: Duration) -> Duration {
-        let count = if now < self.is_new_until { PER_TIMEOUT_IN_NEW_EPOCH } else { PER_TIMEOUT };
+    pub(super) fn interval(&self, cx: &Context, suspend_after: Duration) -> Duration {
+        if let Some(rounds) = Rounds::within(suspend_after).filter(|_| cx.is_resting()) {
+            return rounds.until_next(cx.unix);
+        }
+        let count = if cx.now < self.is_new_until { PER_TIMEOUT_IN_NEW_EPOCH } else { PER_TIMEOUT };
         (suspend_after / count).min(MAX_INTERVAL)
     }
 

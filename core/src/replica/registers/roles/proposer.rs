@@ -419,6 +419,11 @@ impl ProposerHandler<'_> {
                 attempt.retries.count += u32::from(is_abandoned);
                 is_abandoned || proposer.is_refused()
             }
+            // Its place is still repeated.
+            Stage::Waiting if timeouts::skips_recheck(cx) => {
+                self.attempts.set_timer(slot, cx.after(timeouts::RECHECK));
+                return self.attempts.wake(slot);
+            }
             Stage::Forwarded { home, length, .. } if timeouts::extends_forward(cx, *home, *length, since) => {
                 return self.attempts.set_timer(slot, cx.after(timeouts::forward(cx)));
             }
