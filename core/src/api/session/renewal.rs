@@ -12,6 +12,7 @@ use crate::api::call::{Call, check_size, unexpected};
 use crate::api::found::{Found, State};
 use crate::driver::Deadline;
 use crate::rules::Rules;
+use crate::settings::millis;
 use crate::timer::Moment;
 use crate::types::{Effect, Error, SessionId, SessionInfo, TTLS, Value};
 use crate::wire::{Op, Outcome};
@@ -127,8 +128,12 @@ impl Renewal {
         self.sent.after(self.ttl() - self.ttl() / 1_000)
     }
 
+    /// Up to a hundredth of the TTL early, so that a node's renewals fall on the same moments and share syncs.
     pub(in crate::api) fn next_at(&self) -> Moment {
-        self.sent.after(self.ttl() / 3)
+        let (third, step) = (self.ttl() / 3, millis(self.ttl() / 100).max(1));
+        let due = self.sent.steady.saturating_add(third);
+        let early = due.saturating_sub(Duration::from_millis(millis(due) / step * step));
+        self.sent.after(third.saturating_sub(early))
     }
 
     /// Renews the session while `write` runs, which can wait in its key's queue for longer than the TTL.

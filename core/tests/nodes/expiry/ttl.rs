@@ -24,6 +24,19 @@ fn leave(world: &mut World, node: &Cluster) {
 }
 
 #[test]
+fn renewals_of_many_sessions_share_syncs() {
+    let mut world = World::new();
+    let node = world.slow(Duration::from_millis(1));
+    let sessions: Vec<_> = (0..500).map(|_| world.run(node.open_session().ttl(TTL)).unwrap()).collect();
+    let before = node.counters().batches;
+    world.pass(2 * TTL);
+    // Six rounds of renewals, for sessions that were opened within about a second.
+    let batches = node.counters().batches - before;
+    assert!(batches < 500, "{batches}");
+    assert!(sessions.iter().all(|session| session.state().suspensions == 0));
+}
+
+#[test]
 fn a_lock_outlives_its_node_by_its_ttl_and_less_than_a_second_more() {
     for holder in 0..4 {
         let mut world = World::new();
