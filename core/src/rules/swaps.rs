@@ -79,7 +79,7 @@ super::group::group! { $ swaps:
     ///
     /// Counterexample: one seat has learned an update and returned its value. The update applies again after the erase.
     inquiries_ask_all_seats: InquiriesAskAllSeats,
-    /// Those seats must have stayed linked since it was sent, because a restart can lose a receipt.
+    /// None of those seats may have restarted since it was sent, because a restart can lose a receipt.
     inquiries_end_with_term: InquiriesEndWithTerm,
     /// An acceptor that replies to an inquiry leaves the swap's generation, so that it can no longer learn the swap.
     ///

@@ -237,19 +237,19 @@ impl Replica {
         }
         self.round_zero.request_fences(cx, electorate);
         self.sessions.seats_changed(cx, electorate);
-        self.end_term(claim);
+        self.end_term_if_restarted(claim);
         self.quota_handler().send_quotas(link);
     }
 
-    /// A link has started or ended. If its peer holds a seat, that may have restarted.
-    fn end_term(&mut self, claim: Claim) {
-        if self.membership.holds(self.cx.rules, claim.seat, claim.store) {
-            self.registers.attempts.end_term(&self.registers.table.records);
+    /// A restarted seat can reply only on a new link, so its Hello ends the term in time.
+    fn end_term_if_restarted(&mut self, claim: Claim) {
+        let attempts = &mut self.registers.attempts;
+        if attempts.record_claim(claim) && self.membership.holds(self.cx.rules, claim.seat, claim.store) {
+            attempts.end_term(&self.registers.table.records);
         }
     }
 
     fn handle_link_lost(&mut self, link: LinkId, hello: Option<&Hello>, silent_since: Duration) {
-        hello.and_then(|hello| hello.claim).into_iter().for_each(|claim| self.end_term(claim));
         self.registers.attempts.link_lost(&self.registers.table.records, link);
         let deferred = self.pause.link_lost(&mut self.registers, link);
         self.replay(deferred);

@@ -189,6 +189,11 @@ impl Electorate {
         &self.voter_links
     }
 
+    /// Whether this seat is linked to all others.
+    pub(crate) fn links_all_seats(&self) -> bool {
+        self.voter_links.len() + 1 == self.seats().count()
+    }
+
     /// The other seats whose holders are linked, sorted by seat.
     pub(crate) fn voters(&self) -> &[(Seat, LinkId)] {
         &self.voters

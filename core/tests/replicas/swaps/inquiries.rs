@@ -98,6 +98,22 @@ fn a_seat_that_has_restarted_cannot_rule_out_a_win() {
 }
 
 #[test]
+fn a_seat_that_has_only_linked_again_can_rule_out_a_win() {
+    let mut world = with_key(World::default());
+    world.arrives = Some(|_, _, message| match message {
+        Message::Accept { register, .. } | Message::PrepareRevision { register, .. } => {
+            register.id != key_at(1)
+        }
+        _ => true,
+    });
+    let call = world.call(1, swap(0, 1), None);
+    world.unlink(1, 3);
+    world.link(1, 3);
+    assert!(world.wins(2, end()));
+    assert!(is_told_of_loss(&world, call));
+}
+
+#[test]
 fn retry_of_a_winner_is_not_told_of_a_loss_after_the_end() {
     needs!(UnknownAfterEnd, |world| {
         let mut world = with_key(world);

@@ -17,6 +17,7 @@ use crate::replica::runtime::{Context, Origin, Sender, Slot};
 use crate::sorted::{Gather, Map, Set, Table, sort_by};
 use crate::transport::LinkId;
 use crate::types::{Entry, Generation, KeyId, Lease, Seat, Seats};
+use crate::wire::Claim;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -32,8 +33,10 @@ pub(crate) struct Attempts {
     /// One item for each attempt whose `due` is set.
     timers: Set<(Duration, Slot)>,
     end_waiters: EndWaiters,
-    /// The term of [inquiries](crate::replica::registers::roles::inquiry). It rises when the seats change, or a link to one starts or ends.
+    /// The term of [inquiries](crate::replica::registers::roles::inquiry). It rises when the seats change, or one restarts.
     term: u64,
+    /// The claim with which a peer last linked, for each seat.
+    claims: Map<Seat, Claim>,
     in_flight: InFlight,
     may_skip_phase_1: bool,
     /// Whether new proposals are suspended, for a backup or a compaction.
@@ -88,6 +91,11 @@ impl Attempts {
 
     pub(in super::super) fn term(&self) -> u64 {
         self.term
+    }
+
+    /// Returns whether a peer that has linked is another process than the last one for its seat.
+    pub(crate) fn record_claim(&mut self, claim: Claim) -> bool {
+        self.claims.insert(claim.seat, claim) != Some(claim)
     }
 
     /// A seat may have lost what it knew, or the seats have changed. That ends all inquiries.

@@ -1,7 +1,7 @@
 //! The outcome of a write whose generation has ended before its seat learned it.
 //!
 //! Acceptors drop their votes with a generation, so a quorum cannot always tell. The seat then asks *all* seats. Their
-//! replies count only in the **term** in which the write was sent: while the seats and the links to all of them last,
+//! replies count only in the **term** in which the write was sent: while the seats stay the same and none restarts,
 //! so that no seat has lost what it knew.
 //!
 //! * **A swap** has won if any seat has its receipt. No acceptor votes for a revision of an entry whose end it has
@@ -57,14 +57,10 @@ impl Inquirer<'_> {
             };
             if is_first && entry.is_mutable() && pending.origin != Origin::Cluster && !self.id.is_system() {
                 let (generation, term) =
-                    (attempt.generation, self.are_all_seats_linked().then_some(self.term));
+                    (attempt.generation, self.electorate.links_all_seats().then_some(self.term));
                 pending.sent = Some(Box::new(Sent { generation, entry: entry.clone(), term, inquiry: None }));
             }
         }
-    }
-
-    fn are_all_seats_linked(&self) -> bool {
-        self.electorate.voter_links().len() + 1 == self.electorate.seats().count()
     }
 
     /// Starts, repeats and concludes the inquiries of an attempt. Returns whether it had any.
