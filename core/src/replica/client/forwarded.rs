@@ -206,7 +206,9 @@ impl Call {
                 }
             ),
             Outcome::Keys { items, .. } => !items.is_empty(),
-            Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. } | Op::Report { .. }),
+            Outcome::Absent { .. } => {
+                !matches!(self.op, Op::Peek { .. } | Op::Guess { .. } | Op::Report { .. })
+            }
             _ => true,
         }
     }
