@@ -45,7 +45,6 @@ impl Awaits {
             Op::Put { turn: None, within: None, .. }
             | Op::Get { .. }
             | Op::Peek { .. }
-            | Op::Guess { .. }
             | Op::Swap { .. }
             | Op::Update { .. }
             | Op::Set { .. }

@@ -206,9 +206,7 @@ impl Call {
                 }
             ),
             Outcome::Keys { items, .. } => !items.is_empty(),
-            Outcome::Absent { .. } => {
-                !matches!(self.op, Op::Peek { .. } | Op::Guess { .. } | Op::Report { .. })
-            }
+            Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. } | Op::Report { .. }),
             _ => true,
         }
     }

@@ -31,7 +31,6 @@ mod walks;
 mod watches;
 mod window;
 
-pub(crate) use listing::peek;
 pub(crate) use remote::{Remote, Response};
 pub(crate) use requests::{Request, Requests, respond, timer_of};
 pub(crate) use routing::{is_local, preferred_seat};
