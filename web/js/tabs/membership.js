@@ -27,6 +27,8 @@ export class Membership {
   /** Aborted when no member will follow. */
   over = this.#over.signal;
   #hasQuit = false;
+  /** Aborted, and replaced, when joining fails for lack of space. Calls do not wait for that, but streams do. */
+  #full = new AbortController();
   #rejoin;
 
   /**
@@ -49,7 +51,8 @@ export class Membership {
         const { cluster, leaving, dataId } = this.member;
         const reason = await cluster.closed;
         if (!this.#hasSuccessor(leaving)) throw reason;
-        await this.#rejoin.next(reason, dataId, async () => (this.member = await join(this.over)).dataId);
+        const attempt = async () => (this.member = await join(this.over).catch(this.#fail)).dataId;
+        await this.#rejoin.next(reason, dataId, attempt);
         if (this.over.aborted) await this.member.cluster.leave();
         this.#changes.notify();
       }
@@ -58,6 +61,15 @@ export class Membership {
       return this.over.reason;
     }
   }
+
+  /** @type {(error: any) => never} */
+  #fail = (error) => {
+    if (error?.code === "Storage" && error.message.includes("QuotaExceededError")) {
+      this.#full.abort(error);
+      this.#full = new AbortController();
+    }
+    throw error;
+  };
 
   /** @param {AbortSignal} leaving A member's. With any other reason than these, a new member would fail too. */
   #hasSuccessor({ reason }) {
@@ -95,7 +107,7 @@ export class Membership {
         const [late, done] = [new AbortController(), new AbortController()];
         const timeOut = () => late.abort(new PaxosError("Timeout", "timed out while joining again"));
         sleep(left(), done.signal).then(timeOut, ignore);
-        await this.#rejoined(signal, late.signal).finally(() => done.abort());
+        await this.#rejoined(signal, late.signal, this.#full.signal).finally(() => done.abort());
         if (end < Infinity) given = { ...options, timeout: left() };
       }
       const { cluster, leaving } = this.member;

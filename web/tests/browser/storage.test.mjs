@@ -88,3 +88,16 @@ test("a leader that crashes right after joining is replaced without the grace", 
   await crashed;
   await next.evaluate(lead, TIMEOUT / 4);
 });
+
+test("a call fails while full storage keeps its member from joining again", async (t) => {
+  const page = await open(t, browser, await serve(t), "paxoskv");
+  const code = await page.evaluate(async (timeout) => {
+    const cluster = await globalThis.paxoskv.join("app", { rejoin: true, clusterSize: 1 });
+    IDBObjectStore.prototype.put = () => {
+      throw new DOMException("no space", "QuotaExceededError");
+    };
+    for (const type of ["pagehide", "pageshow"]) dispatchEvent(new PageTransitionEvent(type));
+    return cluster.get("key", { timeout }).catch((error) => error.code);
+  }, TIMEOUT / 4);
+  assert.equal(code, "Storage");
+});
