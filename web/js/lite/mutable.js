@@ -2,6 +2,7 @@
 
 import { PaxosError, invalid } from "../common/errors.js";
 import { locks } from "../common/lock_manager.js";
+import { tabOf } from "./lite_tab.js";
 import { WRITE_ONCE } from "../common/update.js";
 import { EXPECTED_VERSION, parseVersion } from "../common/versions.js";
 
@@ -66,7 +67,8 @@ export async function refuseOlderTabs(tab) {
   for (const { name, clientId } of held) {
     if (!name?.startsWith(tab.presence(""))) continue;
     if (held.some((lock) => lock.clientId === clientId && lock.name === revisionsLock(tab.scope))) continue;
-    if (!(await tab.isGone(name.slice(tab.presence("").length)))) {
+    // A tab that leaves may release `revisionsLock` before the sessions of its locks, but not before its own.
+    if (!(await tab.isGone(tabOf(name.slice(tab.presence("").length))))) {
       throw new PaxosError("Unsupported", "a tab of an older release blocks mutable keys: reload or close it");
     }
   }
