@@ -64,7 +64,10 @@ export class Store {
 
   /** @returns {Promise<IDBDatabase>} */
   async #connect() {
-    await createIfMissing(this.#tab.scope, undefined, make).catch((error) => Promise.reject(failed(error)));
+    // A tab that reconnects may hold locks, so nothing may delay its noticing a clearing.
+    if (!this.identity) {
+      await createIfMissing(this.#tab.scope, undefined, make).catch((error) => Promise.reject(failed(error)));
+    }
     return new Promise((resolve, reject) => {
       const request = indexedDB.open(this.#tab.scope);
       const leave = () => this.#tab.leave(dataCleared("the site's data was deleted"));
