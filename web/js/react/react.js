@@ -185,6 +185,8 @@ async function whileClearing(join) {
       return await join();
     } catch (error) {
       if (error?.code !== "Storage" || pause > LONGEST_CLEARING) throw error;
+      // Full storage does not pass by itself, and each attempt takes seconds.
+      if (/QuotaExceededError/.test(error.message)) throw error;
       await sleep(pause);
     }
   }
