@@ -42,7 +42,7 @@ export function opened(request) {
 export class Database {
   /** Why it is not open any more, if it is not. */
   end;
-  /** Is called when the browser or another tab has closed it. */
+  /** Is called when the browser or another tab has closed it, with the browser's `close` event. */
   onend;
 
   #database;
@@ -73,7 +73,7 @@ export class Database {
     }
     // To delete the database, or to open it in a newer version, waits until it is closed here.
     this.#database.onversionchange = ({ newVersion }) => this.#lose(newVersion === null ? DELETED : NEWER);
-    this.#database.onclose = () => ((this.#isSevered = true), this.#lose(CLOSED));
+    this.#database.onclose = (event) => ((this.#isSevered = true), this.#lose(CLOSED, event));
     if (this.end) this.#database.close();
     return this;
   }
@@ -82,10 +82,10 @@ export class Database {
     return this.#database.version;
   }
 
-  #lose(why) {
+  #lose(why, event) {
     if (this.end) return;
     this.end = why;
-    this.onend?.();
+    this.onend?.(event);
     this.close();
   }
 

@@ -80,6 +80,14 @@ function checkTogether(dataId) {
 const mayBeOutdated = () => Boolean(locks()) && /Chrome\//.test(navigator.userAgent);
 
 /**
+ * Whether the `close` event of a database means that holders must stop at once. A page with a new set of locks would
+ * otherwise get theirs while they are still checking their data.
+ *
+ * @param {Event} event
+ */
+export const endsLocks = ({ isTrusted }) => isTrusted && mayBeOutdated();
+
+/**
  * Makes `locks()` the set that a new page would get. A member calls this after it has opened the database through which
  * it notices a clearing, and before it takes a lock. It must leave once the returned signal is aborted.
  *

@@ -54,6 +54,12 @@ export class Tab {
 
   async #freeze() {
     this.resumed = new Promise((resolve) => document.addEventListener("resume", resolve, { once: true }));
+    await this.interrupt();
+  }
+
+  /** Ends all locks, as a freeze does. Requests that wait for one queue again. */
+  async interrupt() {
+    if (this.frozen.aborted) return;
     this.#frozen.abort();
     await this.resumed;
     this.#frozen = new AbortController();

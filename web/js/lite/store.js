@@ -3,6 +3,7 @@
 
 import { createIfMissing } from "../common/creation.js";
 import { PaxosError, dataCleared, ignore, invalid } from "../common/errors.js";
+import { endsLocks } from "../common/lock_manager.js";
 import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
 import { accessLost, closeIfDropped, isStall, unlessCutOff, unlessStalled } from "../common/stall.js";
@@ -77,7 +78,11 @@ export class Store {
         const identity = String([...request.result.objectStoreNames]);
         if (identity !== (this.identity ??= identity)) leave();
         request.result.onversionchange = leave;
-        request.result.onclose = () => (closed.add(request.result), this.#reconnect().catch(ignore));
+        request.result.onclose = (event) => {
+          closed.add(request.result);
+          if (endsLocks(event)) this.#tab.interrupt();
+          this.#reconnect().catch(ignore);
+        };
         resolve(request.result);
       };
     });

@@ -9,6 +9,7 @@ import { CLOSED, DELETED, Database, result } from "../browser/database.js";
 import { onFreeze } from "../browser/page.js";
 import { clock } from "../common/clock.js";
 import { dataCleared, ignore } from "../common/errors.js";
+import { endsLocks } from "../common/lock_manager.js";
 import { accessLost } from "../common/stall.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 
@@ -79,7 +80,10 @@ export class SiteData {
     this.#tab.leaving.throwIfAborted();
     const open = this.#database?.end ? undefined : this.#database;
     const database = (this.#database = open ?? new Database());
-    database.onend = () => this.#id && this.check();
+    database.onend = (/** @type {Event | undefined} */ event) => {
+      if (this.#tab.plan.queues && event && endsLocks(event)) this.#tab.holdings.forEach((owner) => owner.lose("stored"));
+      if (this.#id) this.check();
+    };
     try {
       if (!open) await database.open(`paxoskv/${this.#tab.plan.name}/site`, 1, make);
       const read = (/** @type {{ meta: IDBObjectStore }} */ { meta }) => result(meta.get("id"));

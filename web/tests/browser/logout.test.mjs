@@ -108,6 +108,18 @@ for (const entry of Object.keys(ENTRIES)) {
     assert.equal((await stateOf(older)).clearings, 0);
   });
 
+  test(`${entry}: a leader stops before it has found out that its data is gone`, async (t) => {
+    const origin = await serve(t);
+    const older = await open(t, browser, origin, entry);
+    await older.evaluate(enter);
+    await until(async () => (await stateOf(older)).leads);
+    // Its attempts to reconnect get no answer.
+    await older.evaluate(() => void (IDBFactory.prototype.open = () => ({})));
+    await logOut(t, origin, entry);
+    await until(async () => !(await stateOf(older)).leads);
+    assert.equal((await stateOf(older)).clearings, 0);
+  });
+
   test(`${entry}: a page that removes each new frame does not join with its old Web Locks`, async (t) => {
     const origin = await serve(t);
     const older = await open(t, browser, origin, entry);
