@@ -154,6 +154,7 @@ impl Replica {
         }
         let to_self = self.cx.outbox.persisted();
         self.deliver_to_self(to_self);
+        self.catch_up.persisted(&mut self.cx);
     }
 
     fn room_handler(&mut self) -> super::room::RoomHandler<'_> {

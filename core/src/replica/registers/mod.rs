@@ -52,7 +52,7 @@ use stored::fences::Fences;
 pub(crate) use stored::rosters;
 pub(crate) use stored::sweep::{Sweep, Vacant};
 pub(crate) use stored::table::{
-    Cut, Journal, KEYS_PER_BATCH, Records, Row, Selection, Table, Writes, last_change_key,
+    Cut, Journal, KEYS_PER_BATCH, PER_ROW, Records, Row, Selection, Table, Writes, last_change_key,
 };
 
 /// The most deadlines whose ends a seat proposes at a time, and the most ends that it relays.

@@ -8,7 +8,7 @@ use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::storage::{Batch, Capacity, Loaded, Storage, StorageError};
 use paxoskv_core::{Cluster, Error};
 
-use paxoskv_support::virtual_time::{Begun, World, test};
+use paxoskv_support::virtual_time::{Begun, SlowStorage, World, test};
 
 struct Controls {
     quota: Cell<u64>,
@@ -186,4 +186,32 @@ fn leave_waits_only_until_the_disk_is_stalled() {
         assert!(left.is_done());
         assert!(matches!(driver.take(), Err(Error::Storage { .. })));
     }
+}
+
+#[test]
+fn catching_up_waits_for_a_slow_disk() {
+    const MIB: usize = 1 << 20;
+    let mut world = World::with_delay(Duration::from_millis(1));
+    let (first, _second) = (world.seat(1), world.seat(2));
+    let largest = Rc::new(Cell::new(0));
+    let seen = largest.clone();
+    let write = move |batch: &Batch| {
+        seen.set(seen.get().max(batch.puts.iter().map(|record| record.value.len()).sum()));
+        Duration::from_millis(if batch.puts.is_empty() { 0 } else { 900 })
+    };
+    let disk = SlowStorage { inner: MemoryStorage::new(), timer: world.timer.clone(), write };
+    let last = world.spawn(world.node("seat 3").seat(3).storage(disk).entropy([3; 32]).build());
+    world.pass(Duration::from_secs(10));
+    for other in ["seat 1", "seat 2"] {
+        world.network.cut("seat 3", other);
+        world.network.cut(other, "seat 3");
+    }
+    for key in 0..128 {
+        world.run(first.put(&key, &"x".repeat(MIB / 4))).unwrap();
+    }
+    world.pass(Duration::from_secs(30));
+    world.network.heal();
+    world.pass(Duration::from_secs(30));
+    assert!((0..128).all(|key| world.run(last.get(&key).local()).unwrap().is_some()));
+    assert!(largest.get() < 12 * MIB, "a batch of {} MiB", largest.get() / MIB);
 }

@@ -15,7 +15,7 @@
 use std::time::Duration;
 
 use super::store::Store;
-use crate::replica::registers::{Records, Table};
+use crate::replica::registers::{PER_ROW, Records, Table};
 use crate::replica::runtime::{Context, Event, Outbox, Page};
 use crate::replica::time::constants::catch_up::LOADED_FOR;
 use crate::sorted::{Gather, Map};
@@ -29,6 +29,10 @@ const PULL_EVERY: usize = 512;
 
 /// After this many changes, a seat counts as under load for [`LOADED_FOR`].
 const LOADED_AFTER: u64 = 512;
+
+/// The bytes that a pull fetches between the ends of two batches, before it waits for the one in progress. Otherwise a
+/// slow disk would get the whole store in its next batch, and votes would wait for that.
+const PER_BATCH: usize = 4 << 20;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -76,6 +80,10 @@ struct Pull {
     wanted: Map<Register, Wanted>,
     /// The registers that are requested and have not arrived. Empty only if `wanted` is empty too.
     in_flight: Map<Register, Wanted>,
+    /// The memory, in bytes, of the rows requested since the last batch ended.
+    fetched: usize,
+    /// Whether the request for `in_flight` waits for the batch in progress.
+    is_held: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -99,7 +107,18 @@ impl Pull {
             self.wanted.remove(&register);
             self.in_flight.insert(register, wanted);
         }
+        self.is_held = !self.in_flight.is_empty() && self.fetched > PER_BATCH && cx.outbox.is_persisting();
+        if !self.is_held {
+            self.send_fetch(cx, link);
+        }
+    }
+
+    fn send_fetch(&mut self, cx: &mut Context, link: LinkId) {
         if !self.in_flight.is_empty() {
+            for (register, wanted) in &self.in_flight {
+                let row = (PER_ROW + register.id.bytes().len()).saturating_add(wanted.bytes as usize);
+                self.fetched = self.fetched.saturating_add(row);
+            }
             let registers = self.in_flight.keys().cloned().gather();
             cx.outbox.send(&[link], &Message::Fetch { registers });
         }
@@ -107,6 +126,17 @@ impl Pull {
 }
 
 impl CatchUp {
+    /// Continues the pulls that have waited for a batch.
+    pub(crate) fn persisted(&mut self, cx: &mut Context) {
+        for (link, pull) in &mut self.pulls {
+            pull.fetched = 0;
+            if std::mem::take(&mut pull.is_held) {
+                pull.since = cx.now;
+                pull.send_fetch(cx, *link);
+            }
+        }
+    }
+
     /// Tracks this seat's load, and returns true once for every [`PULL_EVERY`] changed keys.
     pub(crate) fn take_early_pull(&mut self, cx: &Context, table: &mut Table) -> bool {
         let last_change = table.journal.last_change();
@@ -134,11 +164,20 @@ impl CatchUp {
         // On a slow link a reply can outlast the timeout, and repeating the request would delay it further.
         let busy = |pull: &Pull| {
             let waits = cx.now < pull.since.saturating_add(timeout);
-            waits || !cx.outbox.has_arrived(link, pull.since)
+            waits || pull.is_held || !cx.outbox.has_arrived(link, pull.since)
         };
         if !self.has_caught_up(claim.store, learned) && !self.pulls.get(&link).is_some_and(busy) {
             let (since, wanted, in_flight) = (cx.now, Map::new(), Map::new());
-            let pull = Pull { since, store: claim.store, upto: seen, more: false, wanted, in_flight };
+            let pull = Pull {
+                since,
+                store: claim.store,
+                upto: seen,
+                more: false,
+                wanted,
+                in_flight,
+                fetched: 0,
+                is_held: false,
+            };
             self.pulls.insert(link, pull);
             cx.outbox.send(&[link], &Message::Pull { after: seen });
         }

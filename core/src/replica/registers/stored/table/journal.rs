@@ -25,7 +25,7 @@ const MIN_SHARE: usize = KEYS_PER_BATCH / 32;
 const FREED_PER_MILLISECOND: u64 = 50;
 
 /// The memory, in bytes, that a row takes in the table and its indexes, without its key and value.
-const PER_ROW: usize = 256;
+pub(crate) const PER_ROW: usize = 256;
 
 /// See the [module](self).
 #[derive(Clone, Default)]

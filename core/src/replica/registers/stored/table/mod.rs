@@ -48,7 +48,7 @@ use crate::types::{
 
 pub(crate) use cut::Cut;
 use held::Held;
-pub(crate) use journal::{Journal, KEYS_PER_BATCH};
+pub(crate) use journal::{Journal, KEYS_PER_BATCH, PER_ROW};
 use leases::Leases;
 pub(crate) use order::Selection;
 use records::Dirty;
