@@ -81,7 +81,8 @@ export class SiteData {
     const open = this.#database?.end ? undefined : this.#database;
     const database = (this.#database = open ?? new Database());
     database.onend = (/** @type {Event | undefined} */ event) => {
-      if (this.#tab.plan.queues && event && endsLocks(event)) this.#tab.holdings.forEach((owner) => owner.lose("stored"));
+      const { plan, holdings } = this.#tab;
+      if (plan.queues && event && endsLocks(event)) holdings.forEach((owner) => owner.lose("stored"));
       if (this.#id) this.check();
     };
     try {

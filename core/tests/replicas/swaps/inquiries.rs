@@ -27,6 +27,19 @@ fn swap_unnoticed(world: &mut World) -> CallId {
     call
 }
 
+/// Seat 1 proposes a swap that reaches no other seat.
+fn swap_unheard() -> (World, CallId) {
+    let mut world = with_key(World::default());
+    world.arrives = Some(|_, _, message| match message {
+        Message::Accept { register, .. } | Message::PrepareRevision { register, .. } => {
+            register.id != key_at(1)
+        }
+        _ => true,
+    });
+    let call = world.call(1, swap(0, 1), None);
+    (world, call)
+}
+
 fn is_told_of_loss(world: &World, call: CallId) -> bool {
     matches!(world.outcome(call), Some(Outcome::Absent { .. }))
 }
@@ -56,14 +69,7 @@ fn assert_unlearned_swap_loses(mut world: World) {
 
 #[test]
 fn a_compaction_does_not_hide_a_loss() {
-    let mut world = with_key(World::default());
-    world.arrives = Some(|_, _, message| match message {
-        Message::Accept { register, .. } | Message::PrepareRevision { register, .. } => {
-            register.id != key_at(1)
-        }
-        _ => true,
-    });
-    let call = world.call(1, swap(0, 1), None);
+    let (mut world, call) = swap_unheard();
     let same_seats = NextRoster::resized(&world.status(2), 3);
     assert!(world.change_roster(2, &same_seats));
     assert_eq!(world.outcome(call), None);
@@ -99,14 +105,7 @@ fn a_seat_that_has_restarted_cannot_rule_out_a_win() {
 
 #[test]
 fn a_seat_that_has_only_linked_again_can_rule_out_a_win() {
-    let mut world = with_key(World::default());
-    world.arrives = Some(|_, _, message| match message {
-        Message::Accept { register, .. } | Message::PrepareRevision { register, .. } => {
-            register.id != key_at(1)
-        }
-        _ => true,
-    });
-    let call = world.call(1, swap(0, 1), None);
+    let (mut world, call) = swap_unheard();
     world.unlink(1, 3);
     world.link(1, 3);
     assert!(world.wins(2, end()));

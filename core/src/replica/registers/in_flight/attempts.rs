@@ -33,7 +33,8 @@ pub(crate) struct Attempts {
     /// One item for each attempt whose `due` is set.
     timers: Set<(Duration, Slot)>,
     end_waiters: EndWaiters,
-    /// The term of [inquiries](crate::replica::registers::roles::inquiry). It rises when the seats change, or one restarts.
+    /// The term of [inquiries](crate::replica::registers::roles::inquiry). It rises when the seats change, or
+    /// one restarts.
     term: u64,
     /// The claim with which a peer last linked, for each seat.
     claims: Map<Seat, Claim>,
