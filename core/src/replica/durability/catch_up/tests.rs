@@ -244,7 +244,8 @@ fn pages_and_fetches_are_limited_in_size() {
         (Register { id, generation: Generation(0) }, Wanted { bytes: 100_000, revision: 0 })
     });
     let (store, wanted, in_flight) = (STORE, many.collect(), Map::new());
-    let mut pull = Pull { since: cx.now, store, upto: 1, more: false, wanted, in_flight };
+    let mut pull =
+        Pull { since: cx.now, store, upto: 1, more: false, wanted, in_flight, fetched: 0, is_held: false };
     pull.fetch(&mut cx, LINK);
     assert_eq!((pull.in_flight.len(), pull.wanted.len()), (2, 998));
 }
