@@ -109,7 +109,7 @@ export async function renewLocks(signal, scope = "", dataId = undefined) {
 /**
  * Makes members that have missed a clearing check their set, and does the same for later members until `over`.
  *
- * @param {string} name A lock that this member holds.
+ * @param {string} name A lock that this member holds exclusively.
  * @param {AbortSignal} over
  */
 export function compareLocks(name, over) {
@@ -120,7 +120,8 @@ export function compareLocks(name, over) {
   /** @param {string} announced */
   const compare = async (announced) => {
     const { held = [] } = await locks().query();
-    const names = held.map((lock) => lock.name);
+    // Members watch each other by asking to share that lock, which the wrong set grants.
+    const names = held.map((lock) => lock.mode === "exclusive" && lock.name);
     if (over.aborted || names.includes(announced)) return;
     // A lock that is announced again was not merely released.
     if (!(await checkInTurn()) && announced === missed) replaced?.abort(outdated());
