@@ -111,7 +111,12 @@ impl Suite {
         });
         let worker = self.tree.join("web/tests/workerd/worker.js");
         write(&worker, read(&worker)?.replace(COLLECT.0, COLLECT.1))?;
-        if tests.is_empty() { Ok(()) } else { run_tests(&mut self.command(&tests)?) }
+        if tests.is_empty() {
+            return Ok(());
+        }
+        // The scripts choose their nodes' ports without knowing of each other.
+        let mut tests = nextest::each_alone(&filter_of(&tests), Tier::Default)?;
+        run_tests(tests.env(SCRIPTS_VARIABLE, &self.tree))
     }
 
     /// The scripts in `web/tests/scripts`.
@@ -137,9 +142,7 @@ impl Suite {
 
     /// The command that runs today's Rust tests with the release's scripts.
     fn command(&self, tests: &[String]) -> Result<Command, String> {
-        let names: Vec<String> = tests.iter().map(|test| format!("test(={test})")).collect();
-        let filter = format!("package(paxoskv-e2e) & ({})", names.join(" | "));
-        let mut tests = nextest::together(&filter, Tier::Default)?;
+        let mut tests = nextest::together(&filter_of(tests), Tier::Default)?;
         tests.env(SCRIPTS_VARIABLE, &self.tree);
         Ok(tests)
     }
@@ -158,6 +161,11 @@ impl Suite {
         let tests = default.iter().filter(|name| released.contains(name));
         Ok(tests.map(|name| format!("{module}::{name}")).collect())
     }
+}
+
+fn filter_of(tests: &[String]) -> String {
+    let names: Vec<String> = tests.iter().map(|test| format!("test(={test})")).collect();
+    format!("package(paxoskv-e2e) & ({})", names.join(" | "))
 }
 
 /// The names of the tests in a Rust file.
