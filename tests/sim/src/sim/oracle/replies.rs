@@ -49,8 +49,9 @@ pub(super) fn check_durable(reply: &Message, question: &Question, disk: &Disk) -
         _ => question.revision,
     };
     // A row below the floor does not count, unless it is known to be chosen.
-    // The batch that releases an empty read can also seal the store and delete the row.
-    let is_deleted = (at, promise) == (None, None) && disk.row(&register.id).is_none();
+    // The batch that releases an empty reply can also seal the store and delete the row. The seal keeps any promise.
+    let is_kept = promise.is_none_or(|ballot| disk.is_sealed(ballot.epoch));
+    let is_deleted = at.is_none() && is_kept && disk.row(&register.id).is_none();
     let floor = if is_deleted { disk.next_floor() } else { disk.floor() };
     let first = Acceptor { generation: floor, ..Acceptor::default() };
     let counts = |row: &&Acceptor| row.generation >= first.generation || is_learned(row);
