@@ -18,7 +18,8 @@
 //! | [`random`](random()) | Secure random bytes |
 //!
 //! The `noise` feature adds encryption with the secret (`noise`) and the handshake that uses it (`proving`). On wasm32,
-//! the `socket` feature adds a wrapper for the browser's WebSocket (`socket`).
+//! the `socket` feature adds a wrapper for the browser's WebSocket (`socket`). On native targets, the features `ring`
+//! and `aws-lc-rs` replace the pure Rust cipher with that library's, which is faster and produces the same bytes.
 //!
 //! The `tasks` feature adds support for tasks, on Tokio or on a browser's event loop:
 //!
@@ -33,6 +34,8 @@
 //! | `port` | The handle that the core polls |
 //! | `runtime` | Task spawning and timers |
 
+#[cfg(feature = "noise")]
+mod cipher;
 pub mod dialing;
 pub mod end;
 #[cfg(feature = "tasks")]

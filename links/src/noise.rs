@@ -24,6 +24,7 @@ use snow::resolvers::{CryptoResolver, DefaultResolver};
 use snow::types::{Cipher, Dh, Hash, Random};
 use snow::{Builder, HandshakeState, StatelessTransportState};
 
+use crate::cipher;
 use crate::goodbye::Goodbye;
 use crate::secret::Secret;
 
@@ -76,6 +77,7 @@ fn params() -> NoiseParams {
 }
 
 /// Resolves only the algorithms in [`PATTERN`], to keep the others out of the WebAssembly module.
+#[derive(Default)]
 struct Algorithms;
 
 impl CryptoResolver for Algorithms {
@@ -92,7 +94,7 @@ impl CryptoResolver for Algorithms {
     }
 
     fn resolve_cipher(&self, _: &CipherChoice) -> Option<Box<dyn Cipher>> {
-        DefaultResolver.resolve_cipher(&CipherChoice::ChaChaPoly)
+        cipher::chacha20_poly1305()
     }
 }
 
@@ -123,15 +125,22 @@ impl Handshake {
     ///
     /// Returns a goodbye if the Noise state cannot be initialised.
     pub fn new(secret: &Secret, dialer: bool, dialers: &[u8], listeners: &[u8]) -> Result<Self, Goodbye> {
+        Self::with::<Algorithms>(secret, dialer, [dialers, listeners])
+    }
+
+    fn with<R>(secret: &Secret, dialer: bool, prefaces: [&[u8]; 2]) -> Result<Self, Goodbye>
+    where
+        R: CryptoResolver + Default + Send + 'static,
+    {
         let mut prologue = PROLOGUE.to_vec();
-        for preface in [dialers, listeners] {
+        for preface in prefaces {
             prologue.extend_from_slice(&(preface.len() as u32).to_be_bytes());
             prologue.extend_from_slice(preface);
         }
         let start = |secret: Secret| {
             let key = secret.key(KEY);
             let builder =
-                Builder::with_resolver(params(), Box::new(Algorithms)).prologue(&prologue)?.psk(0, &key)?;
+                Builder::with_resolver(params(), Box::<R>::default()).prologue(&prologue)?.psk(0, &key)?;
             if dialer { builder.build_initiator() } else { builder.build_responder() }.map(Box::new)
         };
         let mut secrets = secret.accepted();
@@ -305,6 +314,24 @@ mod tests {
             assert_eq!(sealed.len(), sealed_len(length));
             assert_eq!(listener.1.open(&sealed).unwrap(), frame);
             assert_eq!(dialer.1.open(&listener.0.seal(&frame).unwrap()).unwrap(), frame);
+        }
+    }
+
+    #[test]
+    fn interoperates_with_the_pure_rust_cipher() {
+        let (secret, prefaces) = (Secret::new(b"ours").unwrap(), [&b"preface"[..], b"other"]);
+        for dials in [true, false] {
+            let ours = Handshake::with::<Algorithms>(&secret, dials, prefaces).unwrap();
+            let pure = Handshake::with::<DefaultResolver>(&secret, !dials, prefaces).unwrap();
+            let (mut dialer, mut listener) = if dials { (ours, pure) } else { (pure, ours) };
+            listener.read(&dialer.write().unwrap()).unwrap();
+            dialer.read(&listener.write().unwrap()).unwrap();
+            let [mut dialer, mut listener] = [dialer, listener].map(|side| side.finish().unwrap());
+            for length in [0, 1, 300, MAX_PIECE, 2 * MAX_PIECE + 1] {
+                let frame: Vec<u8> = (0..length).map(|n| n as u8).collect();
+                assert_eq!(listener.1.open(&dialer.0.seal(&frame).unwrap()).unwrap(), frame);
+                assert_eq!(dialer.1.open(&listener.0.seal(&frame).unwrap()).unwrap(), frame);
+            }
         }
     }
 
