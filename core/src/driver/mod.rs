@@ -9,6 +9,7 @@
 //! | `survey` | The check that all addresses lead to one cluster |
 //! | `published` | State that handles can read and wait on |
 //! | `log_span`, `long_wait` | The node's name in the log, and the warning about waiting calls |
+//! | `slow_cycles` | The log of cycles that take long |
 //!
 //! The driver implements group commit. In each cycle it passes all ready inputs to the replica, and persists the
 //! resulting writes as one batch. The replica keeps running while a batch is in flight, and its new writes go into the
@@ -20,6 +21,7 @@ mod long_wait;
 mod pending;
 mod published;
 mod running;
+mod slow_cycles;
 mod sources;
 pub(crate) mod survey;
 
@@ -39,6 +41,7 @@ pub(crate) use command::{AfterEpoch, Command, Deadline, Task};
 use log_span::LogName;
 pub(crate) use published::{Published, Topic, Waiting};
 use running::{Ready, Running};
+use slow_cycles::SlowCycles;
 use sources::{SHARE, Source, Sources};
 
 use crate::replica::{Input, Replica, Setup};
@@ -108,11 +111,13 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let mut applying = pin!(Fuse::terminated());
         let mut sleeping = pin!(Fuse::terminated());
         let mut sleeping_until = Duration::ZERO;
+        let mut slow_cycles = SlowCycles::default();
         node.handle(Input::Tick);
         loop {
             node.update_quota(self.quota, storage.as_ref());
             node.review_links();
             let batch = node.end_cycle();
+            slow_cycles.end(&self.timer);
             if let Some((batch, storage)) = batch.and_then(|batch| Some((batch, storage.take()?))) {
                 applying.set(apply(storage, batch).fuse());
             }
@@ -128,6 +133,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
             let (mut taken, mut may_yield) = (0, gathers_calls);
             while taken < CYCLE {
                 let ready = poll_fn(|cx| {
+                    slow_cycles.start(&self.timer);
                     let next = sources.poll(|source| match source {
                         Source::Storage => applying.as_mut().poll_unless_done(cx).map(|(back, applied)| {
                             storage = Some(back);
@@ -142,6 +148,9 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
                         Source::Timer if (1..SHARE).contains(&taken) => Poll::Pending,
                         Source::Timer => sleeping.as_mut().poll_unless_done(cx).map(|()| Ready::Timer),
                     });
+                    if next.is_pending() && taken == 0 {
+                        slow_cycles.end(&self.timer);
+                    }
                     if next.is_pending() && taken > 0 { Poll::Ready(None) } else { next.map(Some) }
                 });
                 match ready.await.inspect(|_| taken += 1) {

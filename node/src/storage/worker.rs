@@ -33,6 +33,9 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(35);
 /// How often an idle store that has space to free checks its background work.
 const TIDY_EVERY: Duration = Duration::from_millis(100);
 
+/// A batch that takes this long to write and sync is logged.
+const SLOW_SYNC: Duration = Duration::from_millis(5);
+
 type Reply<T> = oneshot::Sender<Result<T, StorageError>>;
 
 /// A job with its reply channel. The job runs even if the receiver has been dropped.
@@ -179,10 +182,15 @@ fn work(mut store: Store, inbox: &mpsc::Receiver<Job>, report: &Mutex<Report>, s
         match inbox.recv_timeout(if untidy.is_some() { TIDY_EVERY } else { MEASURE_INTERVAL }) {
             Ok(Job::Open(reply)) => drop(reply.send(store.open())),
             Ok(Job::Apply(batch, reply)) => {
-                lock(report).writing_since = Some(Instant::now());
+                let began = Instant::now();
+                lock(report).writing_since = Some(began);
                 let result = store.apply(batch);
                 lock(report).writing_since = None;
+                let took = began.elapsed();
                 drop(reply.send(result));
+                if took >= SLOW_SYNC {
+                    tracing::debug!(target: "paxoskv::slow", "slow sync: {} µs", took.as_micros());
+                }
             }
             Err(RecvTimeoutError::Timeout) => untidy.into_iter().for_each(Log::tidy),
             Err(RecvTimeoutError::Disconnected) => return,
