@@ -43,11 +43,11 @@ const CALLS = [
 /**
  * Makes each kind of call in turn for `time`, and at least once for each key. All times are in milliseconds.
  *
- * @param {{ address: string, keys: number, time: number, maxPause: number }} plan
+ * @param {{ address: string, pass: string, keys: number, time: number, maxPause: number }} plan
  * @returns {Promise<number[][]>} The durations of each kind of call.
  */
-export async function sample({ address, keys, time, maxPause }) {
-  const client = connect(address);
+export async function sample({ address, pass, keys, time, maxPause }) {
+  const client = connect(address, { pass });
   const own = await Promise.all(Array.from({ length: keys }, () => createKeys(client)));
   // Only the first lock waits for a session.
   await client.lock(newKey(), () => {});

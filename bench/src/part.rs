@@ -69,6 +69,11 @@ impl Part {
         self.turn().is_some() || matches!(self, Self::Connected | Self::Failover | Self::Devices)
     }
 
+    /// Whether it runs a cluster of `paxoskv node` processes, which can have a secret.
+    pub(crate) fn has_servers(self) -> bool {
+        !matches!(self, Self::Libraries | Self::Hiqlite | Self::Builds | Self::Devices | Self::IdleTabs)
+    }
+
     pub(crate) fn needs_browsers(self) -> bool {
         matches!(self, Self::Devices | Self::IdleTabs)
     }

@@ -54,6 +54,9 @@ pub(crate) struct Conditions {
     pub(crate) day: String,
     /// The version of PaxosKV.
     pub(crate) release: String,
+    /// Whether its servers had a secret, apart from a row that says otherwise.
+    #[serde(default)]
+    pub(crate) secret: bool,
     /// The values of `--rounds`, `--seconds` and `--warm-up`, where they apply.
     pub(crate) options: [Option<f64>; 3],
     /// The other software that took part, with versions.

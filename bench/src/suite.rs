@@ -86,7 +86,7 @@ fn flags(rounds: Rounds, stored: u64) -> [String; 4] {
 /// An upper bound that only a hung part reaches.
 fn time_limit(part: Part, rounds: Rounds, stored: u64) -> Duration {
     let (turns, setup_seconds) = match part {
-        Part::Servers => (21, 120),
+        Part::Servers => (26, 180),
         Part::Contention => (45, 120),
         Part::Regions => (8, 240),
         Part::Stall => (8, 90),

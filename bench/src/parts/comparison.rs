@@ -5,8 +5,8 @@ use crate::load::{Op, Workload};
 use crate::results::Results;
 use crate::servers::Site;
 use crate::systems::Name::{
-    self, Append, Etcd, EtcdLeader, Memory, Omnipaxos, Openraft, Redis, Separate, Ws, Zookeeper,
-    ZookeeperLeader,
+    self, Append, Etcd, EtcdLeader, EtcdTls, Memory, NoSecret, Omnipaxos, Openraft, Peers, Redis, Separate,
+    Ws, Zookeeper, ZookeeperLeader,
 };
 use crate::systems::start;
 
@@ -22,8 +22,8 @@ pub(crate) const SHORT_LISTS: Workload = Workload::new(Op::SHORT_LIST, 16);
 pub(crate) const LONG_LISTS: Workload = Workload::new(Op::LONG_LIST, 16);
 
 pub(crate) const SERVERS: &[Group] = &[
-    (ONE_PUT, &[Ws, EtcdLeader, ZookeeperLeader, Redis, Append]),
-    (PUTS, &[Ws, Separate, Etcd, EtcdLeader, Zookeeper, ZookeeperLeader, Redis]),
+    (ONE_PUT, &[Ws, Peers, EtcdLeader, EtcdTls, ZookeeperLeader, Redis, Append]),
+    (PUTS, &[Ws, NoSecret, Peers, Separate, Etcd, EtcdLeader, EtcdTls, Zookeeper, ZookeeperLeader, Redis]),
     (SWAPS, &[Ws, EtcdLeader, ZookeeperLeader]),
     (GETS, &[Ws, EtcdLeader, ZookeeperLeader, Redis]),
     (CACHED_GETS, &[Ws]),

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use super::rows::Rows;
 use crate::load::{Client, Coordinator, RENEWALS_PER_TTL, TTL, Values, new_key};
 use crate::servers::{Process, Site, settle};
-use crate::systems::paxoskv::{Cluster, Http};
+use crate::systems::paxoskv::Cluster;
 
 const CLIENTS: usize = 1000;
 
@@ -54,7 +54,7 @@ async fn http(site: &Site, rounds: usize) -> Result<Upkeep> {
     let cluster = Cluster::new(site, "connected-http", 3)?;
     let servers = cluster.start_all()?;
     cluster.observer().await?.cluster().leave().await;
-    let connect = async |n: usize| Ok(Http::new(&cluster.addresses()[n % servers.len()]));
+    let connect = async |n: usize| Ok(cluster.http(n % servers.len() + 1));
     Ok(measure(&servers, rounds, connect).await?.0)
 }
 

@@ -13,7 +13,7 @@ use crate::load::{Contended, Contest, Coordinator, Work, contend};
 use crate::servers::{Process, Site, settle};
 #[cfg(feature = "others")]
 use crate::systems::others::{Ensemble, Etcd, Gateway, Layout, LeaderBased, Zookeeper};
-use crate::systems::paxoskv::{Cluster, Http, Node};
+use crate::systems::paxoskv::{Cluster, Node};
 use crate::systems::{Name, SEPARATE_CLIENTS};
 
 /// The systems, as `--only` names them.
@@ -168,8 +168,7 @@ async fn seats(site: &Site, name: Name) -> Result<Entrant> {
     let servers = Arc::new(cluster.start_all()?);
     let mut observers = vec![cluster.observer().await?];
     if name == Name::Http {
-        let clients = cluster.addresses().iter().cycle().take(SEPARATE_CLIENTS).map(|at| Http::new(at));
-        return Ok(entrant(name, Access::Http, &servers, clients.collect()));
+        return Ok(entrant(name, Access::Http, &servers, cluster.http_clients(SEPARATE_CLIENTS)));
     }
     let (access, count) =
         if name == Name::Ws { (Access::Shared, 3) } else { (Access::Separate, SEPARATE_CLIENTS) };

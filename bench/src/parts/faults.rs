@@ -12,7 +12,7 @@ use super::rows::Rows;
 use crate::load::{Client, Keys, Op, Timeline, Trial};
 use crate::servers::Direction::{self, Incoming, Outgoing};
 use crate::servers::{MARKED, Network, Site, SlowDisk};
-use crate::systems::paxoskv::{Cluster, Http, OneShot};
+use crate::systems::paxoskv::Cluster;
 
 /// The kinds of client, in the order of their timelines.
 pub(crate) const CLIENT_KINDS: [&str; 4] = ["embedded seat", "observer", "HTTP", "CLI command"];
@@ -85,13 +85,11 @@ async fn scenario(
     let ports: Vec<u16> = (quorum + 1..=seats).map(|seat| cluster.port(seat)).collect();
 
     let (seat, observer) = (cluster.embed(1).await?, cluster.observer().await?);
-    let faulty_first = cluster.addresses().iter().rev().cloned().collect();
-    let command = OneShot { program: site.program.clone(), addresses: faulty_first };
     let (mut trial, keys) = (Trial::new(None), Arc::default());
     add_clients(&mut trial, &keys, || seat.clone()).await?;
     add_clients(&mut trial, &keys, || observer.clone()).await?;
-    add_clients(&mut trial, &keys, || Http::new(cluster.address(2))).await?;
-    add_clients(&mut trial, &keys, || command.clone()).await?;
+    add_clients(&mut trial, &keys, || cluster.http(2)).await?;
+    add_clients(&mut trial, &keys, || cluster.one_shot()).await?;
 
     let inject = || match fault {
         Fault::None => Ok(()),

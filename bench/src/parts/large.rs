@@ -11,7 +11,7 @@ use super::rounds::{Rounds, take_turns, warm_up};
 use crate::load::{Op, fill};
 use crate::results::Results;
 use crate::servers::{Process, Site, disk_use, settle};
-use crate::systems::paxoskv::{Cluster, CountHedges, Http};
+use crate::systems::paxoskv::{Cluster, CountHedges};
 use crate::systems::{Name, Served, System};
 
 /// The results of one run.
@@ -40,7 +40,7 @@ pub(crate) async fn large(site: &Site, count: u64, rounds: Rounds) -> Result<Lar
         memory.push(server.memory()?.saturating_sub(empty[n]) as f64 / count as f64);
         disk.push(disk_use(&cluster.data(n + 1))? as f64 / count as f64);
     }
-    let connections = cluster.addresses().iter().cycle().take(PUTS.callers).map(|at| Http::new(at)).collect();
+    let connections = cluster.http_clients(PUTS.callers);
     let http = Served { keys: keys.clone(), ..Served::new(Name::Http, servers, connections, Op::ALL) };
     let systems: [&dyn System; 2] = [&CountHedges::new(native, &cluster), &CountHedges::new(http, &cluster)];
     warm_up(&systems, Op::Put, rounds.warm_up / 5).await;

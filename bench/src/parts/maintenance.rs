@@ -16,7 +16,7 @@ use crate::systems::paxoskv::{Cluster, Node};
 /// The numbers of keys on the page.
 pub(crate) const STORE_SIZES: [u64; 2] = [300_000, 3_000_000];
 
-const OPTIONS: &[&str] = &["--keep-names-for=2s"];
+const OPTIONS: &[&str] = &["--keep-names-for=2s", "--log=paxoskv::slow=debug"];
 
 /// Holds two thirds of the keys, because compaction needs half of all keys to be vacant.
 const BUCKET: &str = "b";
@@ -55,6 +55,26 @@ pub(crate) struct Impact {
     /// Resident bytes: the mean of the seats before all actions, and the peak of any seat during this one.
     pub(crate) steady: u64,
     pub(crate) peak: u64,
+    /// By seat.
+    #[serde(default)]
+    pub(crate) longest: Vec<Longest>,
+}
+
+/// A seat's longest write of a batch, and its replica's longest cycle, in microseconds. `None` if it logged none as
+/// slow.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Longest {
+    pub(crate) sync: Option<u64>,
+    pub(crate) cycle: Option<u64>,
+}
+
+impl Longest {
+    fn in_log(log: &str) -> Self {
+        let longest = |prefix| {
+            log.lines().filter_map(|line| line.split_once(prefix)?.1.strip_suffix(" µs")?.parse().ok()).max()
+        };
+        Self { sync: longest("slow sync: "), cycle: longest("slow cycle: ") }
+    }
 }
 
 struct Run {
@@ -110,6 +130,7 @@ impl Run {
         let client = self.node.cluster();
         let locks = [client.lock("plain").await?, client.lock("ttl").ttl(Duration::from_secs(2)).await?];
         take_peak(seats)?;
+        take_longest(seats);
         let (is_over, start) = (Cell::new(false), Instant::now());
         let work = async {
             timeout(LIMIT, self.perform(action, &mut seats[2])).await??;
@@ -133,6 +154,7 @@ impl Run {
             locks_lost,
             steady,
             peak: take_peak(seats)?,
+            longest: take_longest(seats),
         })
     }
 
@@ -191,4 +213,19 @@ impl Run {
 
 fn take_peak(seats: &[Process]) -> Result<u64> {
     seats.iter().try_fold(0, |peak, seat| Ok(seat.take_peak_memory()?.max(peak)))
+}
+
+fn take_longest(seats: &mut [Process]) -> Vec<Longest> {
+    seats.iter_mut().map(|seat| Longest::in_log(&seat.take_printed())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_the_longest_times_in_a_log() {
+        let log = "DEBUG slow sync: 9000 µs\nINFO 3 of 3 seats\nDEBUG node{seat=1}: slow sync: 12000 µs\n";
+        assert_eq!(Longest::in_log(log), Longest { sync: Some(12_000), cycle: None });
+    }
 }

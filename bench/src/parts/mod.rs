@@ -31,7 +31,7 @@ pub(crate) use failover::{Failovers, failover};
 pub(crate) use faults::{CLIENT_KINDS, FAULT_OPS, faults};
 pub(crate) use idle_tabs::{IdleTabs, idle_tabs};
 pub(crate) use large::{Large, large};
-pub(crate) use maintenance::{Impact, STORE_SIZES, maintenance};
+pub(crate) use maintenance::{Impact, Longest, STORE_SIZES, maintenance};
 pub(crate) use names::names;
 pub(crate) use regions::{Regions, Sample, regions};
 pub(crate) use revisions::{Footprint, check_flat, revisions};

@@ -17,7 +17,7 @@ use crate::load::{Client, Coordinator, Latencies, Version, new_key};
 use crate::servers::{MARKED, Network, Process, Site, tied};
 #[cfg(feature = "others")]
 use crate::systems::others::{Ensemble, Etcd, Layout, LeaderBased, Zookeeper};
-use crate::systems::paxoskv::{Cluster, Http, Node};
+use crate::systems::paxoskv::{Cluster, Node};
 
 /// The round trip between two regions, and to a distant third seat.
 const ROUND_TRIP: Duration = Duration::from_millis(50);
@@ -68,10 +68,11 @@ pub(crate) async fn regions(site: &Site, rounds: Rounds) -> Result<Regions> {
     for region in 1..=3 {
         if let Some(cluster) = rows.ok("PaxosKV", three.add_seats("PaxosKV", 3, &[region], ROUND_TRIP).await)
         {
-            let client = sample_in_javascript(cluster.address(region).to_owned(), time);
+            let client = sample_in_javascript(plan(&cluster, region, time));
             three.clients.push(("PaxosKV, `paxoskv/http`".to_owned(), Box::pin(client)));
         }
     }
+    rows.ok("PaxosKV, `peers`", three.add_instances().await);
     let three = three.measure(rows, ROUND_TRIP).await;
 
     for region in 1..=5 {
@@ -120,9 +121,23 @@ impl Group<'_> {
         let observer = cluster.observer().await?;
         self.add(title, "embedded seat", seat.clone());
         self.add(title, "observer", observer.clone());
-        self.add(title, "HTTP", Http::new(cluster.address(local[0])));
+        self.add(title, "HTTP", cluster.http(local[0]));
         self.nodes.extend([seat, observer]);
         Ok(cluster)
+    }
+
+    /// Three instances with `peers`, each in its own region. The first is in this process.
+    async fn add_instances(&mut self) -> Result<()> {
+        let cluster = Cluster::new(self.site, &new_key(), 3)?;
+        self.network.delay_marked(cluster.port(1), ROUND_TRIP / 2)?;
+        for seat in [2, 3] {
+            self.network.delay(cluster.port(seat), ROUND_TRIP / 2)?;
+            self.servers.push(cluster.start_instance(seat, &MARKED)?);
+        }
+        let instance = cluster.embed_instance(1).await?;
+        self.add("PaxosKV", "`peers`", instance.clone());
+        self.nodes.push(instance);
+        Ok(())
     }
 
     /// Places a client beside each of these servers, of which 0 is the leader.
@@ -188,14 +203,19 @@ async fn sample(client: impl Client + Coordinator, time: Duration) -> Result<Sam
     Ok(times.map(Latencies::from_iter))
 }
 
-/// Like [`sample`], with the JavaScript client in a Node.js process.
-async fn sample_in_javascript(address: String, time: Duration) -> Result<Sample> {
-    let plan = serde_json::json!({
-        "address": format!("http://{address}"),
+/// The argument of `sample` in `bench/js/regions.mjs`.
+fn plan(cluster: &Cluster, seat: usize, time: Duration) -> serde_json::Value {
+    serde_json::json!({
+        "address": format!("http://{}", cluster.address(seat)),
+        "pass": cluster.pass(),
         "keys": KEYS,
         "time": time.as_millis(),
         "maxPause": MAX_PAUSE,
-    });
+    })
+}
+
+/// Like [`sample`], with the JavaScript client in a Node.js process.
+async fn sample_in_javascript(plan: serde_json::Value) -> Result<Sample> {
     let script = format!(
         "import {{ sample }} from './regions.mjs'; console.log(JSON.stringify(await sample({plan})))"
     );

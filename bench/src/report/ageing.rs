@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::blocks::Blocks;
 use super::markdown::{Table, count, mebibytes, number};
 use super::section::Section;
-use crate::parts::{Churn, Errand, Impact, Stage};
+use crate::parts::{Churn, Errand, Impact, Longest, Stage};
 
 const MAINTENANCE: &str = "Maintenance of a large store";
 const CLIENTS: &str = "Short-lived clients";
@@ -20,12 +20,20 @@ fn mib(bytes: u64) -> String {
     number(mebibytes(bytes))
 }
 
+/// Seats log only the times from 5 ms on.
+fn by_seat(impact: &Impact, micros: fn(&Longest) -> Option<u64>) -> Option<String> {
+    let cell = |seat| micros(seat).map_or("<5".to_owned(), |micros| format!("{:.0}", micros as f64 / 1e3));
+    (!impact.longest.is_empty()).then(|| impact.longest.iter().map(cell).collect::<Vec<_>>().join(" / "))
+}
+
 pub(crate) fn maintenance(impacts: &[Impact]) -> Section {
     let mut table = Table::new([
         "during",
         "keys",
         "takes, s",
         "slowest put, ms",
+        "longest sync, ms",
+        "longest cycle, ms",
         "locks lost",
         "peak memory, MiB",
         "÷ steady",
@@ -42,10 +50,9 @@ pub(crate) fn maintenance(impacts: &[Impact]) -> Section {
             faults.extend(is_missed.then(|| format!("{action}, {keys} keys: {what}")));
         }
         let [took, put] = [impact.took, 1000 * impact.slowest_put].map(|time| number(time.as_secs_f64()));
-        table.add(
-            &action,
-            [keys, took, put, impact.locks_lost.to_string(), mib(impact.peak), number(ratio)].map(Some),
-        );
+        let longest = [by_seat(impact, |seat| seat.sync), by_seat(impact, |seat| seat.cycle)];
+        let rest = [impact.locks_lost.to_string(), mib(impact.peak), number(ratio)].map(Some);
+        table.add(&action, [keys, took, put].map(Some).into_iter().chain(longest).chain(rest));
     }
     Section {
         title: MAINTENANCE,

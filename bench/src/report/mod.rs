@@ -102,8 +102,9 @@ pub(crate) fn record(part: Part, measured: Measured, rounds: Rounds, background_
         [rounds.time, rounds.warm_up].map(|time| part.turn().map(|_| time.as_secs_f64()));
     let options = [part.has_rounds().then_some(rounds.count as f64), seconds, warm_up];
     let (release, software) = (env!("CARGO_PKG_VERSION").to_owned(), versions::versions(&measured));
+    let secret = part.has_servers();
     Ok(Record {
-        conditions: Conditions { day, release, options, software, machine, background_cpu },
+        conditions: Conditions { day, release, secret, options, software, machine, background_cpu },
         measured,
     })
 }

@@ -30,38 +30,35 @@ fn failures(parts: &[Source]) -> String {
     if lines.is_empty() { "There were none.".to_owned() } else { lines.join("\n") }
 }
 
-/// Lists the machine, and each part's options and versions. A fact that holds for only some parts names them.
+/// Lists the machines by number, and the conditions of each part.
 fn provenance(parts: &[Source]) -> String {
-    let facts_of = |run: &Conditions| [&[format!("PaxosKV {}", run.release)], &run.machine[..]].concat();
-    let parts: Vec<_> = parts.iter().map(|(part, run, _)| (format!("`{part}`"), run)).collect();
     let mut table = Table::new([
         "`--parts`",
         "date",
+        "machine",
+        "PaxosKV",
+        "secret",
         "`--rounds`",
         "`--seconds`",
         "`--warm-up`",
         "other CPU, %",
         "versions",
     ]);
-    let mut facts = Vec::new();
-    for (part, run) in &parts {
-        let [rounds, seconds, warm_up] =
-            run.options.map(|option| option.map_or(String::new(), |n| n.to_string()));
-        let background = format!("{:.0}", 100.0 * run.background_cpu);
-        let cells = [run.day.clone(), rounds, seconds, warm_up, background, run.software.join(", ")];
-        table.add(part, cells.map(|cell| (!cell.is_empty()).then_some(cell)));
-        for fact in facts_of(run) {
-            let sharing = parts.iter().filter(|(_, other)| facts_of(other).contains(&fact));
-            let names: Vec<&str> = sharing.map(|(part, _)| part.as_str()).collect();
-            let only =
-                if names.len() < parts.len() { format!(" ({})", names.join(", ")) } else { String::new() };
-            let line = format!("* {fact}{only}\n");
-            if !facts.contains(&line) {
-                facts.push(line);
-            }
+    let (mut machines, mut list) = (Vec::new(), String::new());
+    for (part, run, _) in parts {
+        if !machines.contains(&&run.machine) {
+            machines.push(&run.machine);
+            list += &format!("{}. {}\n", machines.len(), run.machine.join(";\n   "));
         }
+        let machine = machines.iter().take_while(|known| ***known != run.machine).count() + 1;
+        let secret = part.has_servers().then(|| if run.secret { "yes" } else { "no" }.to_owned());
+        let setting = [Some(run.day.clone()), Some(machine.to_string()), Some(run.release.clone()), secret];
+        let options = run.options.map(|option| option.map(|n| n.to_string()));
+        let background = format!("{:.0}", 100.0 * run.background_cpu);
+        let others = [Some(background), (!run.software.is_empty()).then(|| run.software.join(", "))];
+        table.add(&format!("`{part}`"), setting.into_iter().chain(options).chain(others));
     }
-    format!("{}\n{}", facts.concat(), table.render().trim_end())
+    format!("{list}\n{}", table.render().trim_end())
 }
 
 #[cfg(test)]
@@ -72,25 +69,32 @@ mod tests {
     fn shows_results_failures_and_differing_conditions() {
         let source = |part, name, day: &str, faults: &[String]| {
             let machine = vec!["same cores".to_owned(), format!("kernel {day}")];
-            let conditions =
-                Conditions { software: vec![format!("etcd of {name}")], machine, ..Conditions::default() };
+            let (day, software) = (day.replace("on ", ""), vec![format!("etcd of {name}")]);
+            let (secret, release) = (day == "Friday", format!("0.{}", day.len()));
+            let conditions = Conditions { day, release, secret, software, machine, ..Conditions::default() };
             (part, conditions, Blocks::new([(name, format!("table of {name}"))], faults))
         };
         let parts = [
-            source(Part::Stall, "stall", "on Monday", &[]),
-            source(Part::Faults, "faults", "on Monday", &["no root".to_owned()]),
+            source(Part::Stall, "stall", "on Wednesday", &[]),
+            source(Part::Faults, "faults", "on Wednesday", &["no root".to_owned()]),
             source(Part::Contention, "contention", "on Friday", &[]),
-            source(Part::Sessions, "sessions", "on Friday", &[]),
+            source(Part::Libraries, "libraries", "on Wednesday", &[]),
         ];
         let page = fill(include_str!("page.template"), &parts);
         for text in [
             "table of stall",
-            "on Monday",
-            "* kernel on Friday (`contention`, `sessions`)",
-            "* same cores\n",
+            "1. same cores;\n   kernel on Wednesday\n2. same cores;\n   kernel on Friday\n\n",
             "* `faults`: no root",
         ] {
             assert_eq!(page.matches(text).count(), 1, "{text} in {page}");
+        }
+        let cells = page.replace(' ', "");
+        for row in [
+            "|`stall`|Wednesday|1|0.9|no|",
+            "|`contention`|Friday|2|0.6|yes|",
+            "|`libraries`|Wednesday|1|0.9|–|",
+        ] {
+            assert!(cells.contains(row), "{row} in {page}");
         }
         assert!(page.lines().any(|row| row.starts_with("| `stall`") && row.ends_with("etcd of stall |")));
         assert!(page.contains("Not measured.") && !page.contains('{'), "{page}");

@@ -53,6 +53,8 @@ pub(crate) struct Process {
     name: String,
     child: Child,
     log: PathBuf,
+    /// The bytes of the log that `take_printed` has returned.
+    taken: usize,
 }
 
 impl Process {
@@ -69,7 +71,7 @@ impl Process {
         let mut command = tied(program);
         command.args(args).stdin(Stdio::piped()).stdout(file.try_clone()?).stderr(file);
         let child = command.spawn().with_context(|| format!("{name} did not start"))?;
-        Ok(Self { name: name.to_owned(), child, log })
+        Ok(Self { name: name.to_owned(), child, log, taken: 0 })
     }
 
     /// Writes to its standard input.
@@ -81,6 +83,14 @@ impl Process {
     /// What it has printed so far.
     pub(crate) fn printed(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_default()
+    }
+
+    /// The complete lines that it has printed since the previous call.
+    pub(crate) fn take_printed(&mut self) -> String {
+        let printed = self.printed();
+        let lines = printed.rfind('\n').and_then(|end| printed.get(self.taken..=end)).unwrap_or_default();
+        self.taken += lines.len();
+        lines.to_owned()
     }
 
     pub(crate) fn signal(&self, signal: Signal) -> Result<()> {

@@ -6,8 +6,12 @@ use serde::{Deserialize, Serialize};
 /// A system or a baseline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
 pub(crate) enum Name {
-    /// PaxosKV, three processes, linked over WebSocket, on disk
+    /// PaxosKV, three processes, linked over WebSocket with a secret, on disk
     Ws,
+    /// Like `ws`, without a secret
+    NoSecret,
+    /// PaxosKV, three instances with `peers`, one of them in the clients' process
+    Peers,
     /// Like `ws`, with the clients spread over 64 observers
     Separate,
     /// Like `ws`, with an HTTP connection per client; only for `contention`
@@ -20,6 +24,8 @@ pub(crate) enum Name {
     Etcd,
     /// The same with all clients at the leader
     EtcdLeader,
+    /// The same with TLS for clients and peers
+    EtcdTls,
     /// ZooKeeper, three processes, on disk
     Zookeeper,
     /// The same with all clients at the leader
@@ -36,13 +42,18 @@ pub(crate) enum Name {
 
 impl Name {
     pub(crate) fn is_ours(self) -> bool {
-        matches!(self, Self::Ws | Self::Separate | Self::Http | Self::Home | Self::Memory)
+        matches!(
+            self,
+            Self::Ws | Self::NoSecret | Self::Peers | Self::Separate | Self::Http | Self::Home | Self::Memory
+        )
     }
 
     /// The name in tables.
     pub(crate) fn title(self) -> &'static str {
         match self {
             Self::Ws => "PaxosKV, WebSocket, disk",
+            Self::NoSecret => "PaxosKV, without a secret",
+            Self::Peers => "PaxosKV, `peers`",
             Self::Separate => "PaxosKV, separate observers",
             Self::Http => "PaxosKV, HTTP",
             Self::Home => "PaxosKV, embedded",
@@ -50,6 +61,7 @@ impl Name {
             Self::Etcd => "etcd",
             Self::Zookeeper => "ZooKeeper",
             Self::EtcdLeader => "etcd, at the leader",
+            Self::EtcdTls => "etcd, at the leader, with TLS",
             Self::ZookeeperLeader => "ZooKeeper, at the leader",
             Self::Redis => "Redis, one node, fsync always",
             Self::Openraft => "openraft, one thread, memory",

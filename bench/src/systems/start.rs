@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::append::Append;
-use super::paxoskv::{Cluster, CountHedges, three_seats};
+use super::paxoskv::{Cluster, CountHedges, Node, three_seats};
 use super::system::OneThread;
 use super::{Name, Served, System};
 use crate::load::Op;
@@ -54,7 +54,8 @@ pub(crate) async fn start(site: &Site, names: &[Name]) -> Running {
 
 async fn start_one(site: &Site, name: Name) -> Result<Vec<Box<dyn System>>> {
     Ok(match name {
-        Name::Ws | Name::Separate => vec![cluster(site, name).await?],
+        Name::Ws | Name::NoSecret | Name::Separate => vec![cluster(site, name).await?],
+        Name::Peers => vec![instances(site).await?],
         Name::Memory => vec![Box::new(OneThread { name, ops: Op::ALL, make: three_seats })],
         Name::Append => vec![Box::new(Append(site.disk().join("append")))],
         #[cfg(feature = "others")]
@@ -66,12 +67,26 @@ async fn start_one(site: &Site, name: Name) -> Result<Vec<Box<dyn System>>> {
 
 async fn cluster(site: &Site, name: Name) -> Result<Box<dyn System>> {
     let cluster = Cluster::new(site, &format!("{name:?}"), 3)?;
-    let servers = Arc::new(cluster.start_all()?);
+    let cluster = if name == Name::NoSecret { cluster.without_secret() } else { cluster };
     let observers = if name == Name::Separate { SEPARATE_CLIENTS } else { 1 };
     let connect = stream::iter(0..observers).then(|_| cluster.observer()).try_collect();
+    serve(name, &cluster, cluster.start_all()?, connect).await
+}
+
+async fn instances(site: &Site) -> Result<Box<dyn System>> {
+    let cluster = Cluster::new(site, "peers", 3)?;
+    let servers = vec![cluster.start_instance(2, &[])?, cluster.start_instance(3, &[])?];
+    serve(Name::Peers, &cluster, servers, async { Ok(vec![cluster.embed_instance(1).await?]) }).await
+}
+
+async fn serve(
+    name: Name,
+    cluster: &Cluster,
+    servers: Vec<Process>,
+    connect: impl Future<Output = Result<Vec<Node>>>,
+) -> Result<Box<dyn System>> {
     let clients = tokio::time::timeout(Duration::from_secs(60), connect).await;
     servers.iter().try_for_each(Process::check)?;
-    let system =
-        Served::new(name, servers, clients.context("the seats did not connect within a minute")??, Op::ALL);
-    Ok(Box::new(CountHedges::new(system, &cluster)))
+    let clients = clients.context("the seats did not connect within a minute")??;
+    Ok(Box::new(CountHedges::new(Served::new(name, Arc::new(servers), clients, Op::ALL), cluster)))
 }

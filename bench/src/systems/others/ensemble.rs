@@ -18,12 +18,19 @@ pub(crate) struct Layout {
     pub(crate) peer_ports: Vec<u16>,
     /// Whether to detect a silent leader after 1 s. That is etcd's default, whereas ZooKeeper's sample waits 10 s.
     pub(crate) quick_election: bool,
+    /// Whether etcd's clients and peers use TLS.
+    pub(crate) tls: bool,
 }
 
 impl Layout {
     pub(crate) fn new() -> Result<Self> {
         let peer_ports = free_ports(3)?;
-        Ok(Self { directory: format!("ensemble-{}", peer_ports[0]), peer_ports, quick_election: false })
+        Ok(Self {
+            directory: format!("ensemble-{}", peer_ports[0]),
+            peer_ports,
+            quick_election: false,
+            tls: false,
+        })
     }
 }
 

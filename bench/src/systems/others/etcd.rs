@@ -11,9 +11,9 @@ use etcd_client::{
 use futures::StreamExt;
 use tokio::sync::OnceCell;
 
-use super::LEASE;
 use super::ensemble::{Layout, LeaderBased};
 use super::startup::until_up;
+use super::{LEASE, etcd_tls};
 use crate::load::{Client, Coordinator, RENEWALS_PER_TTL, Values, Version};
 use crate::servers::{Process, Site, free_ports};
 use crate::systems::Name;
@@ -22,7 +22,9 @@ use crate::systems::Name;
 fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
     let program = xtask::tools::etcd::install().map_err(anyhow::Error::msg)?;
     let folder = site.folder(&layout.directory)?;
-    let url = |port: &u16| format!("http://127.0.0.1:{port}");
+    let (scheme, tls) =
+        if layout.tls { ("https", etcd_tls::server_options(&folder)?) } else { ("http", Vec::new()) };
+    let url = |port: &u16| format!("{scheme}://127.0.0.1:{port}");
     let (clients, peers) = (free_ports(3)?, &layout.peer_ports);
     let members: Vec<String> = peers.iter().zip(1..).map(|(port, n)| format!("m{n}={}", url(port))).collect();
     let start = |n: usize| {
@@ -36,9 +38,14 @@ fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
             format!("--initial-advertise-peer-urls={peer}"),
             format!("--initial-cluster={}", members.join(",")),
         ];
-        Process::start(&format!("etcd {}", n + 1), &program, args, &folder)
+        Process::start(&format!("etcd {}", n + 1), &program, args.iter().chain(&tls), &folder)
     };
     Ok(((0..3).map(start).collect::<Result<_>>()?, clients.iter().map(url).collect()))
+}
+
+async fn open(urls: &[String]) -> Result<etcd_client::Client> {
+    let tls = urls.iter().any(|url| url.starts_with("https:")).then(etcd_tls::client_options);
+    Ok(etcd_client::Client::connect(urls, tls.transpose()?).await?)
 }
 
 /// A client: one HTTP/2 connection to each member, over which requests are spread.
@@ -55,7 +62,7 @@ impl Etcd {
     /// Connects once the cluster answers.
     pub(crate) async fn connect(servers: &[Process], addresses: &[String], ttl: i64) -> Result<Self> {
         let connect = async || {
-            let mut client = etcd_client::Client::connect(addresses, None).await?;
+            let mut client = open(addresses).await?;
             client.get("up", None).await?;
             Ok(client)
         };
@@ -100,7 +107,7 @@ impl LeaderBased for Etcd {
     }
 
     async fn is_leader(address: &str) -> Result<bool> {
-        let mut client = etcd_client::Client::connect([address], None).await?;
+        let mut client = open(&[address.to_owned()]).await?;
         // A linearizable read waits until the member has caught up.
         client.get("up", None).await?;
         let status = client.status().await?;

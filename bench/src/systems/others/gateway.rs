@@ -14,7 +14,7 @@ pub(crate) struct Gateway(Http);
 
 impl Gateway {
     pub(crate) fn new(url: &str) -> Self {
-        Self(Http::new(url.trim_start_matches("http://")))
+        Self(Http::new(url.trim_start_matches("http://"), None))
     }
 
     async fn post<T: DeserializeOwned>(&self, path: &str, body: Value) -> Result<T> {

@@ -2,6 +2,7 @@
 
 mod ensemble;
 mod etcd;
+mod etcd_tls;
 mod gateway;
 mod omnipaxos;
 mod openraft;
@@ -36,6 +37,10 @@ const LEASE: Duration = Duration::from_secs(40);
 pub(super) async fn start(site: &Site, name: Name) -> Result<Vec<Box<dyn System>>> {
     Ok(match name {
         Name::Etcd | Name::EtcdLeader => placements::<Etcd>(site).await?,
+        Name::EtcdTls => {
+            let ensemble = Ensemble::<Etcd>::start(site, &Layout { tls: true, ..Layout::new()? })?;
+            vec![Box::new(ensemble.system(name, &ensemble.roles().await?[..1]).await?)]
+        }
         Name::Zookeeper | Name::ZookeeperLeader => placements::<Zookeeper>(site).await?,
         Name::Redis => {
             install(REDIS)?;

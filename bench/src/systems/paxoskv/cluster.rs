@@ -6,7 +6,9 @@ use std::path::PathBuf;
 use anyhow::{Result, ensure};
 
 use super::client::Node;
+use super::credentials::Credentials;
 use super::http::Http;
+use super::one_shot::OneShot;
 use crate::servers::{Process, Site, free_ports, tied};
 
 /// The name of every cluster. Each knows only its own addresses.
@@ -20,20 +22,49 @@ pub(crate) struct Cluster {
     addresses: Vec<String>,
     /// Extra options for every seat.
     options: Vec<&'static str>,
+    /// `None` in a cluster without a secret.
+    credentials: Option<Credentials>,
 }
 
 impl Cluster {
-    /// Allocates ports and a data directory, without starting any seat.
+    /// Allocates ports, a data directory and a secret, without starting any seat.
     pub(crate) fn new(site: &Site, name: &str, seats: usize) -> Result<Self> {
         let ports = free_ports(seats)?;
         let addresses = ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-        Ok(Self {
-            program: site.program.clone(),
-            folder: site.folder(name)?,
-            ports,
-            addresses,
-            options: Vec::new(),
-        })
+        let folder = site.folder(name)?;
+        let credentials = Some(Credentials::create(&folder)?);
+        Ok(Self { program: site.program.clone(), folder, ports, addresses, options: Vec::new(), credentials })
+    }
+
+    /// Leaves the links unencrypted, which only a cluster on loopback can.
+    pub(crate) fn without_secret(self) -> Self {
+        Self { credentials: None, ..self }
+    }
+
+    fn secret_option(&self) -> Option<&str> {
+        self.credentials.as_ref().map(|credentials| &*credentials.option)
+    }
+
+    /// The access token of HTTP clients.
+    pub(crate) fn pass(&self) -> Option<&str> {
+        self.credentials.as_ref().map(|credentials| &*credentials.pass)
+    }
+
+    /// An HTTP client of a seat.
+    pub(crate) fn http(&self, seat: usize) -> Http {
+        Http::new(self.address(seat), self.pass())
+    }
+
+    /// This many HTTP clients, spread over the seats.
+    pub(crate) fn http_clients(&self, count: usize) -> Vec<Http> {
+        (1..=self.addresses.len()).cycle().take(count).map(|seat| self.http(seat)).collect()
+    }
+
+    /// A CLI client that lists the last seat first.
+    pub(crate) fn one_shot(&self) -> OneShot {
+        let addresses = self.addresses.iter().rev().map(|address| format!("--at={address}"));
+        let options = addresses.chain(self.secret_option().map(str::to_owned)).collect();
+        OneShot { program: self.program.clone(), options }
     }
 
     /// Starts each seat with these options.
@@ -59,7 +90,8 @@ impl Cluster {
 
     /// Starts `paxoskv lock` with a shell script as its command.
     pub(crate) fn start_lock(&self, name: &str, script: &str) -> Result<Process> {
-        let args = ["lock", name, "--at", self.address(1), "--", "sh", "-c", script];
+        let options = ["lock", name, "--at", self.address(1)].into_iter().chain(self.secret_option());
+        let args = options.chain(["--", "sh", "-c", script]);
         Process::start("the holder", &self.program, args, &self.folder)
     }
 
@@ -71,6 +103,7 @@ impl Cluster {
             .arg("backup")
             .arg(&file)
             .args(["--at", self.address(1)])
+            .args(self.secret_option())
             .kill_on_drop(true)
             .output()
             .await?;
@@ -80,24 +113,38 @@ impl Cluster {
 
     /// The number of records in a seat's memory.
     pub(crate) async fn records(&self, seat: usize) -> Result<u64> {
-        Http::new(self.address(seat)).counter("paxoskv_keys").await
+        self.http(seat).counter("paxoskv_keys").await
     }
 
     /// The bytes that count towards a seat's quota.
     pub(crate) async fn quota_use(&self, seat: usize) -> Result<u64> {
-        Http::new(self.address(seat)).counter("paxoskv_store_bytes").await
+        self.http(seat).counter("paxoskv_store_bytes").await
     }
 
     fn start_with(&self, seat: usize, prefix: &[&str], options: &[&str]) -> Result<Process> {
-        let (address, data) = (self.address(seat), self.data(seat));
-        let mut args = vec!["node".to_owned(), seat.to_string(), format!("--cluster={NAME}")];
-        args.extend(options.iter().chain(&self.options).map(|option| (*option).to_owned()));
-        args.push(format!("--cluster-size={}", self.addresses.len()));
-        args.extend([format!("--data={}", data.display()), format!("--join={}", self.addresses.join(","))]);
-        args.push(format!("--listen={address}"));
+        let role = [
+            seat.to_string(),
+            format!("--cluster-size={}", self.addresses.len()),
+            format!("--join={}", self.addresses.join(",")),
+        ];
+        self.start_node(seat, prefix, &[&role.each_ref().map(String::as_str), options].concat())
+    }
+
+    /// Starts an instance with `--peers` at a seat's address, behind a command prefix.
+    pub(crate) fn start_instance(&self, seat: usize, prefix: &[&str]) -> Result<Process> {
+        self.start_node(seat, prefix, &[&format!("--peers={}", self.addresses.join(","))])
+    }
+
+    fn start_node(&self, seat: usize, prefix: &[&str], role: &[&str]) -> Result<Process> {
+        let common = [
+            format!("--cluster={NAME}"),
+            format!("--data={}", self.data(seat).display()),
+            format!("--listen={}", self.address(seat)),
+        ];
+        let options = role.iter().chain(&self.options).copied().chain(self.secret_option());
         let mut words: Vec<&OsStr> = prefix.iter().map(OsStr::new).collect();
-        words.push(self.program.as_os_str());
-        words.extend(args.iter().map(OsStr::new));
+        words.extend([self.program.as_os_str(), OsStr::new("node")]);
+        words.extend(options.chain(common.iter().map(String::as_str)).map(OsStr::new));
         Process::start(&format!("seat {seat}"), words[0], &words[1..], &self.folder)
     }
 
@@ -106,9 +153,13 @@ impl Cluster {
         (1..=self.addresses.len()).map(|seat| self.start(seat)).collect()
     }
 
+    fn builder(&self) -> paxoskv::NativeBuilder {
+        self.credentials.iter().fold(paxoskv::native(NAME), |node, known| node.secret(known.secret.clone()))
+    }
+
     /// The configuration of a node in this process: an observer, unless it is given a seat.
     pub(crate) fn node(&self) -> paxoskv::NativeBuilder {
-        self.addresses.iter().fold(paxoskv::native(NAME), |node, address| node.join(address))
+        self.addresses.iter().fold(self.builder(), |node, address| node.join(address))
     }
 
     /// A seat in this process.
@@ -134,6 +185,16 @@ impl Cluster {
         self.connect(self.seat(seat)).await
     }
 
+    /// Starts an instance with `peers` in this process, and waits until the cluster has all its seats.
+    pub(crate) async fn embed_instance(&self, seat: usize) -> Result<Node> {
+        let builder = self.builder().peers(&self.addresses).data(self.data(seat)).listen(self.address(seat));
+        let instance = builder.http().start().await?;
+        instance.ready().await?;
+        let node = Node::new(instance.cluster().clone());
+        node.until_up(self.addresses.len()).await?;
+        Ok(node)
+    }
+
     pub(crate) fn addresses(&self) -> &[String] {
         &self.addresses
     }
@@ -154,7 +215,7 @@ impl Cluster {
 
     /// An observer that was given the address of one seat alone.
     pub(crate) async fn observer_at(&self, seat: usize) -> Result<paxoskv::NativeNode> {
-        Ok(paxoskv::native(NAME).join(self.address(seat)).start().await?)
+        Ok(self.builder().join(self.address(seat)).start().await?)
     }
 
     /// An observer that sees all seats.

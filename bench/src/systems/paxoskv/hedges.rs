@@ -16,7 +16,7 @@ pub(crate) struct CountHedges<C> {
 
 impl<C: Client> CountHedges<C> {
     pub(crate) fn new(system: Served<C>, cluster: &Cluster) -> Self {
-        Self { system, seats: cluster.addresses().iter().map(|address| Http::new(address)).collect() }
+        Self { system, seats: cluster.http_clients(cluster.addresses().len()) }
     }
 
     /// The sum over clients and seats; `None` if the binary lacks the metric.

@@ -24,6 +24,8 @@ const TEXT: &str = "Content-Type: text/plain\r\n";
 #[derive(Clone)]
 pub(crate) struct Http {
     address: Arc<str>,
+    /// The headers of every request.
+    common: Arc<str>,
     /// Empty before the first request, and after one that failed or was cancelled.
     connection: Arc<Mutex<Option<Connection>>>,
     /// The lane of this client's swap IDs, and how many it has used.
@@ -46,9 +48,11 @@ struct Connection {
 }
 
 impl Http {
-    pub(crate) fn new(address: &str) -> Self {
+    pub(crate) fn new(address: &str, pass: Option<&str>) -> Self {
+        let authorization = pass.map_or(String::new(), |pass| format!("Authorization: Bearer {pass}\r\n"));
         Self {
             address: address.into(),
+            common: format!("Host: {address}\r\n{authorization}").into(),
             connection: Arc::default(),
             lane: fastrand::u64(..),
             swaps: Arc::default(),
@@ -87,10 +91,10 @@ impl Http {
         prefix: &'static str,
         read: fn(&str) -> Result<u64>,
     ) -> Result<Vec<Values>> {
-        let (host, length, mut all) = (&*self.address, body.len(), Vec::new());
-        let request = format!("{line} HTTP/1.1\r\nHost: {host}\r\nContent-Length: {length}\r\n\r\n{body}");
+        let (common, length, mut all) = (&self.common, body.len(), Vec::new());
+        let request = format!("{line} HTTP/1.1\r\n{common}Content-Length: {length}\r\n\r\n{body}");
         for _ in 0..count {
-            let mut connection = TcpStream::connect(host).await?;
+            let mut connection = TcpStream::connect(&*self.address).await?;
             connection.write_all(request.as_bytes()).await?;
             let mut lines = BufReader::new(connection).lines();
             let status = lines.next_line().await?.unwrap_or_default();
@@ -122,9 +126,9 @@ impl Http {
             Some(open) => (open.stream, open.buffer),
             None => (TcpStream::connect(&*self.address).await?, Vec::with_capacity(1024)),
         };
-        let (host, length) = (&self.address, body.len());
+        let (host, common, length) = (&self.address, &self.common, body.len());
         buffer.clear();
-        write!(buffer, "{line} HTTP/1.1\r\nHost: {host}\r\n{headers}Content-Length: {length}\r\n\r\n{body}")?;
+        write!(buffer, "{line} HTTP/1.1\r\n{common}{headers}Content-Length: {length}\r\n\r\n{body}")?;
         stream.write_all(&buffer).await?;
         buffer.clear();
         let Response { status, body, closes } = loop {

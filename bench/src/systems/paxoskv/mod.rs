@@ -2,6 +2,7 @@
 
 mod client;
 mod cluster;
+mod credentials;
 mod hedges;
 mod http;
 mod memory;
@@ -13,4 +14,3 @@ pub(crate) use cluster::Cluster;
 pub(crate) use hedges::CountHedges;
 pub(crate) use http::Http;
 pub(crate) use memory::three_seats;
-pub(crate) use one_shot::OneShot;

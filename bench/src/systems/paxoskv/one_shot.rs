@@ -14,9 +14,9 @@ const VACANT: i32 = 3;
 /// Its latency covers starting the process, connecting and exiting.
 #[derive(Clone)]
 pub(crate) struct OneShot {
-    pub(crate) program: PathBuf,
-    /// The values of `--at`, in order.
-    pub(crate) addresses: Vec<String>,
+    pub(super) program: PathBuf,
+    /// How to reach the cluster.
+    pub(super) options: Vec<String>,
 }
 
 impl OneShot {
@@ -24,7 +24,7 @@ impl OneShot {
     async fn run(&self, verb: &str, key: &str, args: &[&str]) -> Result<Option<String>> {
         let mut command = Command::new(&self.program);
         command.args([verb, &format!("\"{key}\""), "--json"]).args(args);
-        command.args(self.addresses.iter().map(|address| format!("--at={address}")));
+        command.args(&self.options);
         let output = command.kill_on_drop(true).output().await?;
         match output.status.code() {
             Some(0) => Ok(Some(String::from_utf8(output.stdout)?)),
