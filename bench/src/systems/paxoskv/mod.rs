@@ -12,5 +12,6 @@ mod recipes;
 pub(crate) use client::Node;
 pub(crate) use cluster::Cluster;
 pub(crate) use hedges::CountHedges;
+#[cfg(feature = "others")]
 pub(crate) use http::Http;
 pub(crate) use memory::three_seats;
