@@ -110,8 +110,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let (mut storage, mut sources) = (Some(self.storage), Sources::default());
         let mut applying = pin!(Fuse::terminated());
         let mut sleeping = pin!(Fuse::terminated());
-        let mut sleeping_until = Duration::ZERO;
-        let mut slow_cycles = SlowCycles::default();
+        let (mut sleeping_until, mut slow_cycles) = (Duration::ZERO, SlowCycles::default());
         node.handle(Input::Tick);
         loop {
             node.update_quota(self.quota, storage.as_ref());
