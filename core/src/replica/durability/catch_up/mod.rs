@@ -237,7 +237,7 @@ impl CatchUp {
         let revisions =
             revisions.into_iter().filter(|_| cx.rules.catch_up_with_revisions()).chain(std::iter::repeat(0));
         for (item, revision) in items.into_iter().zip(revisions) {
-            if !records.knows(&item.register, revision) {
+            if !records.knows(&item.register, revision) && !has_expired(records, &item.register) {
                 pull.wanted.insert(item.register, Wanted { bytes: item.bytes, revision });
             }
         }
@@ -309,6 +309,13 @@ impl CatchUp {
             store.record_copy(now);
         }
     }
+}
+
+/// Whether this store has learned a register's only revision, and the end of one of its leases. It then frees the key
+/// by itself. Otherwise each seat would also fetch the keys of a dropped bucket from a seat that is ahead.
+fn has_expired(records: &Records, Register { id, generation }: &Register) -> bool {
+    let entry = records.find(id).and_then(|slot| records.learned(slot, *generation));
+    entry.is_some_and(|entry| entry.stamp().is_none() && records.is_expired(entry))
 }
 
 /// Sends a peer a page of the changes after number `after`. Returns that peer's progress in percent.

@@ -65,6 +65,23 @@ fn a_copy_is_complete_only_at_a_number_that_a_voter_has_reported() {
     }
 }
 
+#[test]
+fn a_vacancy_is_fetched_only_if_the_end_of_its_lease_is_unknown() {
+    let (mut world, mut catch_up) = (World::new(), CatchUp::default());
+    // Key 1 is erased, but not freed yet. Key 2 is in force.
+    [1, 1, 2].into_iter().for_each(|n| world.change(n));
+    let World { mut cx, seat, other: (_, mut store, _), .. } = world;
+    let claim = Claim { seat: Seat::new(2).unwrap(), store: STORE, opening: Opening(1) };
+    catch_up.pull_if_behind(&mut cx, &store, LINK, claim, 7);
+    cx.take_sent();
+    let registers = [1, 2].map(|n| Register { id: key(n), generation: Generation(0) });
+    assert!(!seat.records().knows(&registers[0], u64::MAX));
+    let items = registers.clone().map(|register| Decision { register, bytes: 0 }).into();
+    let page = DecisionPage { after: 0, upto: 7, more: false, items, revisions: vec![u64::MAX; 2] };
+    catch_up.handle_page(&mut cx, &mut store, seat.records(), LINK, page);
+    assert_eq!(cx.take_sent(), [(LINK, Message::Fetch { registers: registers[1..].to_vec() })]);
+}
+
 /// A seat that learns entries and loses unwritten ones in crashes, and another seat that catches up with it.
 struct World {
     cx: Context,
