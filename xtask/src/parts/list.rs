@@ -170,6 +170,7 @@ fn processes() -> Vec<Part> {
         .needs(&[SCRIPTS, Tools(&[KUBERNETES_VALIDATE])])
         .after(&["build/package"])
         .reads(&["web"])
+        .reads(MANUAL)
         .queue(Queue::Waiting),
     ]
 }

@@ -45,7 +45,7 @@ const FILTERS: [(Subset, &str); 17] = [
     (Subset::Processes, "binary(cluster)"),
     (Subset::Paths, "binary(network) & test(/^(paths|foreign_relay)::/)"),
     (Subset::Nemesis, "binary(network) & test(/^(nemesis|counters)::/)"),
-    (Subset::Jobs, "binary(network) & test(/^deployment::(elastic|job|pm2)::/)"),
+    (Subset::Jobs, "binary(network) & test(/^deployment::(elastic|job|manual|pm2)::/)"),
     (Subset::Partitions, "binary(network)"),
     (Subset::WebKit, r"binary(npm) & test(/\bwebkit\b/)"),
     (Subset::Devices, r"binary(npm) & test(/\bdevices\b/)"),
