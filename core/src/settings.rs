@@ -104,8 +104,11 @@ pub struct Settings {
     /// How long a running seat retains vacant keys, and the interval between compactions. Both are shorter when the
     /// store nears its quota. A prefix watcher that was disconnected for longer gets a full listing again.
     ///
-    /// The receipts of swaps and the rows of ended TTL sessions are kept for one to two times this long. A swap that is
-    /// retried later can fail with an unknown outcome.
+    /// This is also the *retention time*. The results of swaps and the records of ended TTL sessions are kept for one
+    /// to two times this long, also while a seat is down. A swap that is retried later can fail with an unknown
+    /// outcome. The retention time is at most 2 minutes in a store above three quarters of its quota, and at least 40
+    /// times as long as a quorum takes to reply. Keep it well above [`heartbeat`](Self::heartbeat), or seats can pass
+    /// an expired record back and forth instead of freeing it.
     ///
     /// Default: 10 minutes. Range: 10 ms to 1 day.
     pub keep_names_for: Duration,

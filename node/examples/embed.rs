@@ -39,7 +39,7 @@ async fn run() -> Result<(), Box<dyn Error>> {
 
     // The first put wins, and every node gets the same value.
     for (node, name) in nodes.iter().zip(["anna", "bert", "carla"]) {
-        let chosen = node.cluster().put("leader", name).timeout(TIMEOUT).await?;
+        let chosen = node.cluster().put("author", name).timeout(TIMEOUT).await?;
         println!("{name} finds {}, token {}", chosen.value::<String>()?, chosen.generation());
         assert_eq!(chosen.value::<String>()?, "anna");
     }

@@ -8,7 +8,7 @@
 //! | Write and read | [`Cluster::put`], [`Cluster::get`], [`Cluster::erase`], [`Cluster::keys`] |
 //! | Change a value | [`Cluster::set`], [`Cluster::swap`], [`Cluster::update`] |
 //! | Follow changes | [`Cluster::watch`], [`Cluster::watch_prefix`] |
-//! | Take a lock | [`Cluster::lock`], which gives a [`LockGuard`](recipes::LockGuard) |
+//! | Take a lock | [`Cluster::lock`], which gives a [`LockGuard`] |
 //! | Elect a leader, or register a unique name | [`Cluster::election`], [`Cluster::register`] |
 //! | Tie keys to a node's lifetime, or to a TTL | [`Cluster::session`], [`Cluster::open_session`] |
 //! | Operate the cluster | [`Cluster::status`], [`Cluster::resize`], [`Cluster::backup`], [`Cluster::upgrade`] |
@@ -16,18 +16,34 @@
 //! | Get a lost quorum back | [`NativeNode::recover`] |
 //! | Test failover | [`testing::TestCluster`] |
 //!
+//! Most programs need only these ten types. The others are builders that the calls return, or are for operators and
+//! for custom stores and transports.
+//!
+//! | Type | Purpose |
+//! |---|---|
+//! | [`NativeBuilder`] | The options of a node, such as its [`peers`](NativeBuilder::peers) |
+//! | [`Secret`] | The secret that the nodes of a cluster share |
+//! | [`NativeNode`] | A running node, which you wait for and shut down |
+//! | [`Cluster`] | The handle for all calls, which is cheap to clone |
+//! | [`Found`] | A value that was read, with its version |
+//! | [`Chosen`] | The result of a write: the key's value, and whether the write won |
+//! | [`LockGuard`] | A held lock, with its fencing token |
+//! | [`Leadership`] | A won election, with its fencing token |
+//! | [`Session`] | A lifetime that keys and locks can be attached to |
+//! | [`Error`] | Why a call failed |
+//!
 //! # Write keys and take a lock
 //!
 //! ```
 //! # #[tokio::main(flavor = "current_thread")]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! // A single-seat cluster, in memory, on any free port.
+//! // A private cluster of one, in memory, on any free port. In production, give every instance the same `peers`.
 //! let node = paxoskv::native("demo").cluster_size(1).seat(1).memory().listen("127.0.0.1:0").start().await?;
 //! let cluster = node.cluster();
 //!
 //! // Keys are write-once by default: a later put returns the first value.
-//! assert!(cluster.put("leader", "me").await?.won());
-//! assert_eq!(cluster.put("leader", "you").await?.value::<String>()?, "me");
+//! assert!(cluster.put("users/anna", "id-1").await?.won());
+//! assert_eq!(cluster.put("users/anna", "id-2").await?.value::<String>()?, "id-1");
 //!
 //! // A key that is created by `set` can change.
 //! cluster.set("limit", &10).await?;
@@ -106,6 +122,7 @@ pub use native::FIRST_LIBP2P_PORT;
 pub use native::{FIRST_PORT, Recovery, loopback_seats};
 #[cfg(feature = "_native")]
 pub use native::{NativeBuilder, NativeNode, StartError, data_folder, native};
+pub use paxoskv_core::recipes::{Leadership, LockGuard};
 pub use paxoskv_core::{
     Backup, Bucket, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, ClusterId, Counters,
     CreateBucket, DropBucket, Effect, Entry, Epoch, Erase, ErasePrefix, EraseReport, Erasure, Error, Expiry,

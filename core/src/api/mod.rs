@@ -113,7 +113,7 @@ pub use with_quorum::{Watched, WithQuorum};
 /// # Calls
 ///
 /// Most methods return a builder, which does nothing until it is awaited:
-/// `cluster.put("leader", &me).bound_to(&session).timeout(limit).await?`. Builders implement [`IntoFuture`], so call
+/// `cluster.put("workers/anna", &address).bound_to(&session).timeout(limit).await?`. Builders implement [`IntoFuture`], so call
 /// `into_future` to pass one to a function that takes a future: `tokio::spawn(cluster.put(key, 5).into_future())`.
 ///
 /// Keys and values are references to any [`Serialize`](serde::Serialize) type, owned strings, numbers and other
@@ -160,10 +160,10 @@ pub use with_quorum::{Watched, WithQuorum};
 /// let mut pool = LocalPool::new();
 /// pool.spawner().spawn_local(async { driver.await.expect("memory does not fail") })?;
 /// pool.run_until(async {
-///     let chosen = cluster.put("leader", "me").await?;
+///     let chosen = cluster.put("users/anna", "id-1").await?;
 ///     assert!(chosen.won());
-///     assert_eq!(cluster.put("leader", "you").await?.value::<String>()?, "me");
-///     assert_eq!(cluster.get("follower").await?, None);
+///     assert_eq!(cluster.put("users/anna", "id-2").await?.value::<String>()?, "id-1");
+///     assert_eq!(cluster.get("users/ben").await?, None);
 ///     cluster.leave().await;
 ///     Ok::<(), paxoskv_core::Error>(())
 /// })?;
@@ -345,14 +345,14 @@ impl Cluster {
     /// # pool.run_until(async {
     /// use futures::StreamExt;
     ///
-    /// let mut states = cluster.watch("leader");
+    /// let mut states = cluster.watch("notice");
     /// assert_eq!(states.next().await.expect("the watch is open")?.found, None);
     ///
-    /// cluster.put("leader", "anna").erasable().await?;
+    /// cluster.put("notice", "open").erasable().await?;
     /// let state = states.next().await.expect("the watch is open")?;
-    /// assert_eq!(state.found.expect("there is a leader").value::<String>()?, "anna");
+    /// assert_eq!(state.found.expect("there is a notice").value::<String>()?, "open");
     ///
-    /// cluster.erase("leader").await?;
+    /// cluster.erase("notice").await?;
     /// let state = states.next().await.expect("the watch is open")?;
     /// assert_eq!((state.generation.0, state.found), (1, None));
     /// # Ok::<(), paxoskv_core::Error>(())
@@ -402,10 +402,10 @@ impl Cluster {
     /// # pool.run_until(async {
     /// use futures::TryStreamExt;
     ///
-    /// cluster.put("leader", "anna").await?;
+    /// cluster.put("region", "eu").await?;
     /// let keys: Vec<_> = cluster.backup().try_collect().await?;
     /// assert_eq!(keys.len(), 1);
-    /// assert_eq!(keys[0].id.to_key().decode::<String>()?, "leader");
+    /// assert_eq!(keys[0].id.to_key().decode::<String>()?, "region");
     /// # Ok::<(), paxoskv_core::Error>(())
     /// # })?;
     /// # Ok::<(), Box<dyn std::error::Error>>(())

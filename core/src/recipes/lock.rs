@@ -46,6 +46,22 @@ impl Cluster {
     /// Waiters get the lock in order of arrival, whichever nodes they use. There is no polling and no thundering herd.
     /// Dropping the future leaves the queue.
     ///
+    /// # Order of waiters
+    ///
+    /// Shared, counting and exclusive requests form one queue. A request that does not wait cannot jump it, but one
+    /// that steals goes first. After a steal, the waiters of a recently shared or counted lock queue again.
+    ///
+    /// Requests that arrive close together can change places:
+    ///
+    /// * Other seats learn of a waiter about a round trip after it arrives. Until then, their requests can overtake it.
+    /// * If requests reach different seats while one client holds the lock, those seats' clocks decide their order.
+    /// * One node's requests queue in the order of their calls, unless an earlier one takes over 2 s longer to arrive.
+    ///
+    /// A waiter goes to the back of the queue when its session is suspended, when the seat that has its request fails,
+    /// or when the lock is requested as shared for the first time. If the next waiter's seat stalls, a later waiter
+    /// gets the lock, and the stalled seat's waiters go next. While the link between two seats is down, their waiters
+    /// can overtake each other.
+    ///
     /// # Losing the lock
     ///
     /// If the node loses contact with a quorum, [`LockGuard::lost`] resolves before the cluster can grant the lock to

@@ -17,7 +17,7 @@ use super::Seats;
 /// # let mut pool = LocalPool::new();
 /// # pool.spawner().spawn_local(async { driver.await.expect("memory does not fail") })?;
 /// # pool.run_until(async {
-/// cluster.put("leader", "anna").await?;
+/// cluster.put("region", "eu").await?;
 /// let counters = cluster.counters();
 /// assert!(counters.requests >= 1 && counters.batches >= 1);
 /// # Ok::<(), paxoskv_core::Error>(())

@@ -25,7 +25,7 @@ use clap::error::ErrorKind;
 
 use args::audit::Audit;
 use args::config::{self, Config};
-use args::{BucketCommand, Cli, Command, environment, usage};
+use args::{BucketCommand, Cli, Command, environment, groups, usage};
 use client::{backup, oneshot};
 use failure::{Exit, Failure};
 use output::logs;
@@ -46,7 +46,7 @@ pub(crate) fn main() -> i32 {
     let words = config.as_ref().map_or_else(|| typed.clone(), |config| config.complete(&root, typed.clone()));
     let as_json = environment::wants_json(&words);
     logs::report_as_json(as_json);
-    let parsed = environment::parse::<Cli>(root, words);
+    let parsed = environment::parse::<Cli>(groups::in_help(root, &words), words);
     // This reuses the memory of the first tree. Page faults are most of a short command's CPU time.
     let root = Cli::command();
     let cli = match parsed {

@@ -63,14 +63,14 @@ use crate::Cluster;
 /// Returns a builder for a node of the named cluster.
 ///
 /// By default the node runs on Tokio, stores its data on disk and connects over WebSocket. Give every instance of your
-/// program the same [`peers`](NativeBuilder::peers), or give each a seat (a voting member's slot). Three nodes on one
-/// machine that take seats 1, 2 and 3 find each other without further configuration:
+/// program the same [`peers`](NativeBuilder::peers), or give each a seat (a voting member's slot). Start this program
+/// three times on one machine, and the instances form a cluster:
 ///
 /// ```no_run
 /// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
-/// let node = paxoskv::native("demo").seat(1).start().await?;
-/// println!("listening on {:?}", node.address());
-/// node.cluster().put("leader", "me").await?; // waits until two seats form a quorum
+/// let node = paxoskv::native("demo").peers(["localhost:7401", "localhost:7402", "localhost:7403"]).start().await?;
+/// let guard = node.cluster().lock("report").await?; // waits until the cluster has formed
+/// println!("locked with fencing token {}", guard.token());
 /// # Ok(()) }
 /// ```
 ///
@@ -309,7 +309,15 @@ impl NativeBuilder {
         self
     }
 
-    /// Sets the node's limits and timeouts. With [`peers`](Self::peers), start from [`Settings::for_peers`].
+    /// Sets the node's limits and timeouts. With [`peers`](Self::peers), start from [`Settings::for_peers`]:
+    /// `..Settings::default()` would cut the session grace from 8 s to 1 s, and the node would log a warning.
+    ///
+    /// ```
+    /// use paxoskv::Settings;
+    ///
+    /// let settings = Settings { max_value: 64 << 10, ..Settings::for_peers() };
+    /// let builder = paxoskv::native("jobs").peers(["app1:7401", "app2:7401", "app3:7401"]).settings(settings);
+    /// ```
     pub fn settings(mut self, settings: Settings) -> Self {
         (self.settings, self.has_settings) = (settings, true);
         self

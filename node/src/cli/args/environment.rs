@@ -65,7 +65,7 @@ pub(super) fn narrowed(root: &Command, words: &[OsString]) -> Command {
         .subcommands(root.get_subcommands().filter(|command| is_named(command, words)).cloned())
 }
 
-fn is_named(command: &Command, words: &[OsString]) -> bool {
+pub(super) fn is_named(command: &Command, words: &[OsString]) -> bool {
     command.get_all_aliases().chain([command.get_name()]).any(|name| words.iter().any(|word| word == name))
 }
 

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `config`, `environment` | Options from a TOML file and from environment variables |
 //! | `audit` | Warnings about options that have no effect |
+//! | `groups` | The groups of commands in the help |
 //! | `usage` | One-line usage errors |
 //! | `parse` | Parsers for option values |
 //! | the others | The arguments of each command |
@@ -18,6 +19,7 @@ mod check;
 pub(super) mod config;
 mod connection;
 pub(super) mod environment;
+pub(super) mod groups;
 mod limits;
 mod lock;
 mod node;

@@ -57,7 +57,7 @@ fn banner(nodes: &[NativeNode]) -> String {
         text += &format!("\nhttp://{first}/ shows the cluster in a browser.");
     }
     text + &format!(
-        "\nTry `put leader me`, then `get leader` here, or `paxoskv get leader{}` in another terminal.",
+        "\nTry `put greeting hello`, then `get greeting` here, or `paxoskv get greeting{}` in another terminal.",
         at.unwrap_or_default()
     )
 }

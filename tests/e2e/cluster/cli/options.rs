@@ -70,12 +70,13 @@ pub(super) fn assert_reports(printed: &Printed, words: &str) {
 /// Walks the command tree through its help, and returns each command with the variables that it reads.
 fn commands(path: &[&str]) -> Vec<(String, BTreeSet<String>)> {
     let help = run(&[&["help"], path].concat()).done().text();
-    let Some((_, list)) = help.split_once("\nCommands:\n") else {
+    let Some((_, list)) = help.split_once(if path.is_empty() { "<COMMAND>\n" } else { "\nCommands:\n" })
+    else {
         let variables =
             help.split("[env:").skip(1).map(|rest| rest.split(']').next().unwrap().trim().to_owned());
         return vec![(path.join(" "), variables.collect())];
     };
-    let lines = list.lines().take_while(|line| !line.is_empty());
+    let lines = list.lines().take_while(|line| *line != "Options:").filter(|line| line.starts_with("  "));
     let names =
         lines.filter_map(|line| line[2..].split(' ').next()).filter(|name| !["", "help"].contains(name));
     names.flat_map(|name| commands(&[path, &[name]].concat())).collect()
