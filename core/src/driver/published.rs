@@ -286,7 +286,10 @@ impl Published {
         {
             drop(state);
             if counters.differing > 0 {
-                warn("decided entries differ between seats: see docs/operations/monitoring.md");
+                warn(
+                    "decided entries differ between seats, so a store has lost durable writes: keep a majority of \
+                     seats that agree, and replace the others",
+                );
             }
             if counters.is_stalled {
                 warn("the disk is stalled");

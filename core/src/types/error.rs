@@ -118,7 +118,9 @@ pub enum Error {
         limit: u64,
     },
     /// The key's entry was not put as [mutable](crate::Put::mutable), so its value cannot change.
-    #[error("this key is write-once: only a key that was put as mutable can change")]
+    #[error(
+        "this key is write-once: only a key that was put as mutable can change; create such keys with `set`"
+    )]
     WriteOnce,
     /// The call needs a feature that some seat does not support yet. Finish the upgrade of the cluster.
     #[error("{why}")]

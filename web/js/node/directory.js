@@ -134,7 +134,8 @@ export class Directory {
     if (await exists(join(this.#path, COPIED))) {
       throw new Error(
         `${this.#path} was refused because another copy of it was running: if the other seats are a quorum, delete ` +
-          'it, and the instance rejoins; otherwise see "Copied directories" in docs/operations/recovery.md',
+          "it, and the instance rejoins; otherwise keep both copies, stop all instances, and restore from their " +
+          "directories with `paxoskv restore --from-stores`",
       );
     }
   }

@@ -142,7 +142,8 @@ fn verdicts(reports: &[Report], seats: &[Seat]) -> Vec<Finding> {
         let count = count.max(keys.len() as u64);
         let more = if count > keys.len() as u64 { ", …" } else { "" };
         let keys = Vec::from_iter(keys).join(", ");
-        let remedy = "a disk has lost durable writes: see docs/operations/monitoring.md";
+        let remedy = "a disk has lost durable writes: save each seat's values with `paxoskv get --local`, keep a \
+                      majority of seats that agree, and `paxoskv replace` the others one at a time";
         (count > 0).then(|| {
             Err(format!("{one} and {other} differ in {count} of their keys ({keys}{more}); {remedy}"))
         })
