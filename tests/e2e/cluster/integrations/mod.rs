@@ -6,3 +6,4 @@ mod openapi;
 mod prometheus;
 mod room_relay;
 pub(crate) mod tls;
+mod troubleshooting;
