@@ -1,5 +1,5 @@
 //! Runs a job every second, on one of its instances.
-// The program of `docs/start/job.md`.
+// The program of `docs/recipes/job-once.md`.
 
 use std::env::var;
 use std::error::Error;

@@ -1,6 +1,6 @@
 //! A service with live configuration, a job that only its leader runs, and a graceful shutdown.
 //!
-//! Run three instances, with the arguments 1, 2 and 3.
+//! Start it three times.
 // `docs/start/rust.md` explains the code.
 
 use std::net::SocketAddr;
@@ -21,7 +21,7 @@ async fn report(cluster: &Cluster, token: u64) -> Result<(), Error> {
     Ok(())
 }
 
-async fn lead(cluster: Cluster, name: u8) -> Result<(), Error> {
+async fn lead(cluster: Cluster, name: u32) -> Result<(), Error> {
     loop {
         let leadership = cluster.election("reporter").campaign(&name).await?;
         let job = async {
@@ -49,10 +49,13 @@ async fn main() {
 }
 
 async fn run() -> Result<(), Box<dyn std::error::Error>> {
-    let seat =
-        std::env::args().nth(1).and_then(|seat| seat.parse().ok()).ok_or("expected a seat: 1, 2 or 3")?;
-    let node = paxoskv::native("service").seat(seat).data(format!("data/{seat}")).start().await?;
-    let leading = tokio::spawn(lead(node.cluster().clone(), seat));
+    let peers = std::env::var("PEERS").unwrap_or("localhost:7401,localhost:7402,localhost:7403".into());
+    let mut builder = paxoskv::native("service").peers(peers.split(',')).data("data").http();
+    if let Ok(secret) = std::env::var("SECRET") {
+        builder = builder.secret(paxoskv::Secret::new(secret.as_bytes())?);
+    }
+    let node = builder.start().await?;
+    let leading = tokio::spawn(lead(node.cluster().clone(), std::process::id()));
     let result = tokio::select! {
         result = leading => result?,
         result = node.stopped() => result,
@@ -77,7 +80,7 @@ async fn terminated() -> std::io::Result<()> {
 async fn reports_continue_after_a_partition() -> Result<(), Error> {
     let cluster = paxoskv::testing::TestCluster::new(3).await;
     for name in 1..=3 {
-        tokio::spawn(lead(cluster.node(name), name));
+        tokio::spawn(lead(cluster.node(name), name.into()));
     }
     let Some(leader) = cluster.node(1).election("reporter").leader().wait().await? else { unreachable!() };
     let leader: u8 = leader.value()?;

@@ -88,9 +88,9 @@ impl Lab {
 const ONE_BRIDGE: [&[u8]; 3] = [&[1], &[1], &[1]];
 
 #[test]
-fn three_machines_find_each_other_with_the_commands_of_the_tutorial() {
-    let tutorial = std::fs::read_to_string(guide::folder().join("start/cli.md")).unwrap();
-    let block = tutorial.split("```").find(|block| block.contains("--transport libp2p")).unwrap();
+fn three_machines_find_each_other_with_the_commands_of_the_manual() {
+    let page = std::fs::read_to_string(guide::folder().join("operations/fixed-seats.md")).unwrap();
+    let block = page.split("```").find(|block| block.contains("--secret-file secret  # machine 1")).unwrap();
     let mut commands = block.lines().skip(1).filter_map(|line| line.split('#').next());
 
     let mut lab = Lab::new(ONE_BRIDGE);

@@ -1,4 +1,4 @@
-// The program of docs/start/job.md.
+// The program of docs/recipes/job-once.md.
 
 import { hostname } from "node:os";
 import cron from "node-cron";

@@ -10,6 +10,19 @@ const TESTED: [&str; 3] = ["console", "js", "jsx"];
 /// Pages that need the npm package, and are run by the browser tests.
 const WITH_PACKAGE: &[&str] = &["start/devices", "start/libp2p", "start/workers"];
 
+/// Pages with programs for Node or Rust, which `tests/e2e/network/deployment/manual` runs.
+const WITH_PROGRAMS: &[&str] = &[
+    "operations/deploy",
+    "recipes/configuration",
+    "recipes/counter",
+    "recipes/discovery",
+    "recipes/job-once",
+    "recipes/leader",
+    "recipes/lock",
+    "start/node",
+    "start/rust",
+];
+
 /// Defines a test for each page, and `PAGES`, the list of their paths from `docs`.
 macro_rules! pages {
     ($($test:ident: $page:literal),* $(,)?) => {
@@ -28,12 +41,11 @@ pages! {
     index: "README",
     start_browser: "start/browser",
     start_cli: "start/cli",
-    start_job: "start/job",
-    start_rust: "start/rust",
-    recipes_coordination: "recipes/coordination",
+    recipes_barrier: "recipes/barrier",
+    recipes_names: "recipes/names",
+    recipes_shared_locks: "recipes/shared-locks",
     recipes_tabs: "recipes/tabs",
-    recipes_values: "recipes/values",
-    operations_deploy: "operations/deploy",
+    operations_fixed_seats: "operations/fixed-seats",
     operations_monitoring: "operations/monitoring",
     operations_network: "operations/network",
     operations_recovery: "operations/recovery",
@@ -58,7 +70,8 @@ fn untested_pages(directory: &Path) -> Vec<String> {
             let mut languages = text.lines().filter_map(|line| line.strip_prefix("```"));
             let has_examples = languages.any(|language| TESTED.contains(&language));
             let page = path.strip_prefix(folder()).unwrap().with_extension("");
-            if has_examples && !PAGES.iter().chain(WITH_PACKAGE).any(|listed| Path::new(listed) == page) {
+            let mut tested = PAGES.iter().chain(WITH_PACKAGE).chain(WITH_PROGRAMS);
+            if has_examples && !tested.any(|listed| Path::new(listed) == page) {
                 untested.push(page.display().to_string());
             }
         }

@@ -1,4 +1,4 @@
-//! The programs of the tutorial "Run a job once", on machines that share one DNS name.
+//! The programs of the recipe "Run a job once", on machines that share one DNS name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -4,6 +4,7 @@ mod elastic;
 mod job;
 mod journal;
 mod kubernetes;
+mod manual;
 mod pm2;
 mod systemd;
 

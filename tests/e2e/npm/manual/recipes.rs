@@ -25,7 +25,7 @@ type Case = (fn(Tab), &'static str);
 
 const CASES: [Case; 3] = [(Tab::close, "paxoskv.js"), (Tab::crash, "paxoskv.js"), (Tab::crash, "lite.js")];
 
-const NAMES: &str = include_str!("../../../../docs/recipes/values.md");
+const NAMES: &str = include_str!("../../../../docs/recipes/names.md");
 const REFERENCE: &str = include_str!("../../../../docs/reference/javascript.md");
 const TABS: &str = include_str!("../../../../docs/recipes/tabs.md");
 

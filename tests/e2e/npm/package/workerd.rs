@@ -71,7 +71,8 @@ fn tutorial() {
         "(to=$PWD; cd '{}' && cp --parents package.json serve.js */worker.js */wrangler.toml \"$to\" &&
           ln -s \"$PWD/node_modules\" \"$to\")
          export WRANGLER_HIDE_BANNER=true WRANGLER_SEND_METRICS=false CLOUDFLARE_CF_FETCH_ENABLED=false
-         export npm_config_offline=true npm_config_update_notifier=false",
+         export npm_config_offline=true npm_config_update_notifier=false
+         export PAXOSKV_SESSION_GRACE=8s # the default, which the example shares, instead of that of the tests",
         root().join("web/examples/workers").display()
     ));
     reader.finish().unwrap_or_else(|error| panic!("{error}"));

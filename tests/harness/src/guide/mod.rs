@@ -34,6 +34,11 @@ impl Reader {
         self.steps.push_front(Step { line: 0, command: command.to_owned(), prints: Vec::new() });
     }
 
+    /// Puts a shell script on the `PATH`, in place of a program that the page runs.
+    pub fn install(&self, name: &str, script: &str) {
+        self.terminal.install(name, &format!("#!/bin/sh\n{script}\n"));
+    }
+
     /// Runs the remaining commands.
     ///
     /// # Errors

@@ -3,27 +3,34 @@
 use std::path::{Path, PathBuf};
 
 /// The first tutorial's command to start three nodes. It also runs before a page that starts no nodes itself.
-const START: &str = "for seat in 1 2 3; do paxoskv node $seat 2> node-$seat.log & done";
+const START: &str = "for n in 1 2 3; do paxoskv node --peers localhost:7401,localhost:7402,localhost:7403 2> node-$n.log & done";
 
 /// The languages of blocks that are neither run nor saved.
 const SHOWN: [&str; 4] = ["ini", "mermaid", "sql", "text"];
 
 /// Pages that show Cargo commands or manifests, which are not run.
-const WITH_CARGO: [&str; 6] = [
+const WITH_CARGO: &[&str] = &[
     "../README",
+    "operations/deploy",
     "reference/stores-and-transports",
     "start/browser",
     "start/cli",
+    "start/node",
     "start/rust",
     "start/workers",
 ];
 
 /// Tested files that contain the Rust blocks of all pages. `tests/e2e/npm/package/readme.rs` runs the README's.
-const RUST_SOURCES: [&str; 5] = [
+const RUST_SOURCES: &[&str] = &[
     "../README.md",
     "../node/examples/job.rs",
     "../node/examples/service.rs",
     "../node/tests/public/embedding/recipes.rs",
+    "../tests/e2e/network/deployment/manual/configuration.rs",
+    "../tests/e2e/network/deployment/manual/counter.rs",
+    "../tests/e2e/network/deployment/manual/discovery.rs",
+    "../tests/e2e/network/deployment/manual/leader.rs",
+    "../tests/e2e/network/deployment/manual/lock.rs",
     "../web/examples/rust-tabs/src/lib.rs",
 ];
 
@@ -128,13 +135,15 @@ fn steps((line, _, lines): &Block) -> Vec<Step> {
     steps
 }
 
-/// The file name in a block's first comment, if any: `# name`, `# name: description` or `<!-- name -->`.
+/// The file name in a block's first comment, if any: `# name`, `# name: description`, `// name.mjs` or
+/// `<!-- name -->`.
 fn file((_, language, lines): &Block) -> Option<&str> {
     let (first, second) = (lines.first()?, lines.get(1)?);
     match &**language {
         "toml" | "yaml" => first.strip_prefix("# "),
         "python" => first.strip_prefix("# ")?.split(':').next(),
         "sh" if first.starts_with("#!") => second.strip_prefix("# ")?.split(':').next(),
+        "js" => first.strip_prefix("// ").filter(|name| name.ends_with(".mjs")),
         "html" => second.strip_prefix("<!-- ")?.strip_suffix(" -->"),
         _ => None,
     }

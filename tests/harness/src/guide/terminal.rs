@@ -16,7 +16,8 @@ use super::page::Step;
 use crate::processes::{PATIENCE, program, until};
 
 /// The ports that pages name.
-const PORTS: [u16; 12] = [7400, 7401, 7402, 7403, 7404, 7405, 7406, 7421, 7422, 8000, 8787, 9091];
+const PORTS: &[u16] =
+    &[3001, 3002, 3003, 7400, 7401, 7402, 7403, 7404, 7405, 7406, 7421, 7422, 8000, 8787, 9091];
 
 /// A terminal listens on this port, so that those in one network namespace take turns.
 const TURN: u16 = 7399;
@@ -30,7 +31,11 @@ exec "$PROGRAM_UNDER_TEST" "$@"
 "#;
 
 /// The prefixes of read-only commands, other than `curl`.
-const READING: [&str; 8] = [
+const READING: &[&str] = &[
+    "cat ",
+    "grep ",
+    "sort ",
+    "tail ",
     "paxoskv get",
     "paxoskv keys",
     "paxoskv status",
@@ -82,7 +87,7 @@ fn take_turn() -> TcpListener {
         }
         std::thread::sleep(Duration::from_millis(200));
     };
-    for port in PORTS {
+    for &port in PORTS {
         until(&format!("port {port}, which the manual uses, to be free"), || listen(port).ok());
     }
     turn
@@ -100,16 +105,9 @@ pub(super) struct Terminal {
 impl Terminal {
     pub(super) fn open() -> Self {
         let (home, _turn) = (TempDir::new().unwrap(), take_turn());
-        let write = |name: &str, text: &str| {
-            let path = home.path().join(name);
-            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-            std::fs::write(path, text).unwrap();
-        };
         // As in a terminal, curl shows no progress, and its output ends with a newline.
-        write(".curlrc", "silent\nshow-error\nwrite-out = \"\\n\"\n");
-        write("bin/paxoskv", PATIENT);
-        let executable = std::fs::Permissions::from_mode(0o755);
-        std::fs::set_permissions(home.path().join("bin/paxoskv"), executable).unwrap();
+        std::fs::write(home.path().join(".curlrc"), "silent\nshow-error\nwrite-out = \"\\n\"\n").unwrap();
+        std::fs::create_dir(home.path().join("bin")).unwrap();
         let path = format!("{}/bin:{}", home.path().display(), std::env::var("PATH").unwrap());
         let mut bash = Command::new("bash");
         for (name, _) in std::env::vars_os() {
@@ -131,7 +129,16 @@ impl Terminal {
                 lines.send(String::from_utf8_lossy(&line).into_owned()).ok();
             }
         });
-        Self { shell, input, output, home, _turn }
+        let terminal = Self { shell, input, output, home, _turn };
+        terminal.install("paxoskv", PATIENT);
+        terminal
+    }
+
+    /// Writes an executable to a directory on the `PATH`.
+    pub(super) fn install(&self, name: &str, text: &str) {
+        let path = self.home.path().join("bin").join(name);
+        std::fs::write(&path, text).unwrap();
+        std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
     }
 
     pub(super) fn save(&self, name: &str, lines: &[String]) {
@@ -176,7 +183,7 @@ impl Terminal {
                 lines.clear();
                 self.enter(&step.command);
                 while self.read(&mut lines, Instant::now() + PATIENCE) {}
-            } else if only_reads || !self.read(&mut lines, Instant::now() + PATIENCE / 6) {
+            } else if only_reads || !self.read(&mut lines, Instant::now() + PATIENCE / 2) {
                 return Err(lines);
             }
         }

@@ -1,4 +1,4 @@
-// The code of docs/recipes/values.md.
+// The code of docs/recipes/names.md.
 
 import { join } from "paxoskv/ws";
 

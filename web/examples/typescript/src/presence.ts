@@ -1,4 +1,4 @@
-// Service discovery: see docs/recipes/coordination.md.
+// Service discovery: see docs/recipes/discovery.md.
 
 import { join } from "paxoskv/ws";
 

@@ -9,7 +9,8 @@ const nodes = (env) => ({ ws: env.NODES.split(","), secret: env.CLUSTER_SECRET }
 
 export class Vote extends Seat {
   constructor(/** @type {DurableObjectState} */ ctx, /** @type {Env} */ env) {
-    super(ctx, env, { cluster: "default", ...nodes(env) });
+    // Every seat needs the same session times. These are the defaults of nodes with `--peers`.
+    super(ctx, env, { cluster: "default", sessionGrace: 8000, suspendAfter: 6000, ...nodes(env) });
   }
 }
 
