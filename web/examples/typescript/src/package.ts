@@ -3,5 +3,6 @@
 import { join } from "paxoskv";
 
 const cluster = await join("demo", { transport: "tabs" });
-const { value, won } = await cluster.put("leader", { name: "anna" });
-console.log(won ? "this tab leads" : `${value.name} leads`);
+const { value: id } = await cluster.put("browser-id", crypto.randomUUID()); // the same in every tab
+await cluster.election("chair").campaign("anna"); // waits while another tab leads
+console.log(`this tab leads in browser ${id}`);
