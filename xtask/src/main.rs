@@ -9,7 +9,7 @@ use xtask::parts::summary::Summary;
 use xtask::releases::{self, dist, publish, windows};
 use xtask::run::cargo;
 use xtask::tools::setup;
-use xtask::{bench, checks, demo, fuzz, parts, structure};
+use xtask::{bench, checks, demo, fuzz, parts, reference, site, structure};
 
 /// PaxosKV's own commands.
 #[derive(Parser)]
@@ -63,6 +63,14 @@ enum Task {
     Setup,
     /// Build the npm package, which the page takes, into `web/pkg`.
     Web(demo::Options),
+    /// Rewrite the generated pages of `docs/reference` from their sources.
+    Reference {
+        /// Use this `paxoskv`, instead of building it.
+        #[arg(long, value_name = "FILE")]
+        program: Option<PathBuf>,
+    },
+    /// Build the manual as a site with search, into `target/site`.
+    Site(site::Options),
     /// Measure this project beside others, or, with `browser`, tabs of real headless browsers.
     #[command(disable_help_flag = true)]
     Bench {
@@ -123,6 +131,8 @@ fn main() -> ExitCode {
         }
         Task::Setup => setup::all(),
         Task::Web(options) => demo::build_and_serve(options),
+        Task::Reference { program } => reference::rewrite(program),
+        Task::Site(options) => site::build(&options),
         Task::Bench { args } => bench::bench(&args),
         Task::Sim { optimised, args } => {
             let profile = if optimised { "sim" } else { "dev" };

@@ -1,4 +1,4 @@
-//! The examples on a page.
+//! The examples, links and anchors on a page.
 
 /// A page's code blocks in one language.
 pub fn blocks<'a>(page: &'a str, language: &'a str) -> impl Iterator<Item = &'a str> {
@@ -15,4 +15,29 @@ pub fn dependency_options(page: &str) -> Result<&str, &'static str> {
     let entries = page.lines().find_map(|line| line.strip_prefix("paxoskv = {")?.strip_suffix('}'));
     let options = entries.and_then(|entries| Some(entries.split_once(',')?.1));
     options.ok_or("the page has no line `paxoskv = { git = …, features = … }`")
+}
+
+/// A heading's anchor, as GitHub and mdBook derive it.
+pub(crate) fn anchor(heading: &str) -> String {
+    heading.to_lowercase().replace(' ', "-").replace(|c: char| !c.is_alphanumeric() && !"_-".contains(c), "")
+}
+
+/// The values of an attribute in some HTML.
+pub(crate) fn attributes(html: &str, name: &str) -> Vec<String> {
+    let start = format!(" {name}=\"");
+    html.split(&start).skip(1).filter_map(|rest| Some(rest.split_once('"')?.0.to_owned())).collect()
+}
+
+/// The path from the root that `link` in the file `from` leads to, unless it leaves the repository.
+pub(crate) fn resolve(from: &str, link: &str) -> Option<String> {
+    let mut parts: Vec<&str> = if link.starts_with('/') { Vec::new() } else { from.split('/').collect() };
+    parts.pop();
+    for part in link.split('/') {
+        match part {
+            "" | "." => {}
+            ".." => parts.truncate(parts.len().checked_sub(1)?),
+            name => parts.push(name),
+        }
+    }
+    Some(parts.join("/"))
 }

@@ -76,6 +76,12 @@ pub(crate) fn git() -> Command {
     git
 }
 
+/// The paths of the files that Git tracks.
+pub(crate) fn tracked_files() -> Result<Vec<String>, String> {
+    let listed = output(git().args(["ls-files", "-z"])).ok_or("`git ls-files` failed")?;
+    Ok(listed.split('\0').filter(|path| root().join(path).is_file()).map(str::to_owned).collect())
+}
+
 /// The sorted names, without extension, of the Rust files in a directory of the project.
 pub(crate) fn rust_files(directory: &str) -> Result<Vec<String>, String> {
     let files = std::fs::read_dir(root().join(directory)).map_err(|error| format!("{directory}: {error}"))?;

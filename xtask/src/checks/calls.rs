@@ -1,12 +1,10 @@
-//! Checks that the tables of calls in the reference pages match the declarations: `openapi.json` for HTTP, and the
-//! TypeScript files for JavaScript.
+//! Checks that the tables of calls in the JavaScript reference match the TypeScript declarations.
 
 use std::collections::BTreeSet;
 use std::fs;
 
-use crate::run::{all_errors, root};
+use crate::run::root;
 
-const HTTP_PAGE: &str = "docs/reference/http.md";
 const JAVASCRIPT_PAGE: &str = "docs/reference/javascript.md";
 
 /// The entry that stands for all builds with WebAssembly.
@@ -43,24 +41,8 @@ const INTERFACES: [(&str, &str, &str, &str); 11] = [
     ("webrtc", "webrtc", "Room", ""),
 ];
 
-/// Compares both pages with the declarations.
-///
-/// # Errors
-///
-/// Every call that a page lacks, or lists although it is not declared.
+/// Reports every call that the page lacks, or lists although it is not declared.
 pub(super) fn check() -> Result<(), String> {
-    all_errors([check_http(), check_javascript()])
-}
-
-fn check_http() -> Result<(), String> {
-    let declared = operations(&read("node/src/http/openapi.json")?)?;
-    let page = read(HTTP_PAGE)?;
-    let rows = rows(&page, "Operations");
-    let listed = rows.iter().flat_map(|row| spans(row[0])).map(str::to_owned).collect();
-    compare(HTTP_PAGE, &declared, &listed)
-}
-
-fn check_javascript() -> Result<(), String> {
     let source = |file: &str| read(&format!("web/js/{file}.d.ts"));
     let mut calls = BTreeSet::new();
     for (entry, file) in FUNCTIONS {
@@ -78,20 +60,6 @@ fn check_javascript() -> Result<(), String> {
 
 fn read(path: &str) -> Result<String, String> {
     fs::read_to_string(root().join(path)).map_err(|error| format!("{path}: {error}"))
-}
-
-/// The operations of an OpenAPI description, such as `GET /v1/status`.
-fn operations(description: &str) -> Result<BTreeSet<String>, String> {
-    let description: serde_json::Value =
-        serde_json::from_str(description).map_err(|error| error.to_string())?;
-    let paths = description["paths"].as_object().ok_or("openapi.json has no paths")?;
-    let mut operations = BTreeSet::new();
-    for (path, item) in paths {
-        let methods =
-            item.as_object().into_iter().flatten().filter(|(_, field)| field["responses"].is_object());
-        operations.extend(methods.map(|(method, _)| format!("{} {path}", method.to_uppercase())));
-    }
-    Ok(operations)
 }
 
 fn functions(source: &str) -> impl Iterator<Item = &str> {
@@ -149,13 +117,6 @@ mod tests {
 
     fn set(items: &[&str]) -> BTreeSet<String> {
         items.iter().map(ToString::to_string).collect()
-    }
-
-    #[test]
-    fn finds_operations_but_not_shared_fields() {
-        let description =
-            r#"{"paths":{"/a":{"parameters":[],"get":{"responses":{}},"put":{"responses":{}}}}}"#;
-        assert_eq!(operations(description), Ok(set(&["GET /a", "PUT /a"])));
     }
 
     #[test]

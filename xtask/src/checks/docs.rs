@@ -13,7 +13,8 @@ use std::fs;
 use pulldown_cmark::{Event, LinkType, Options, Parser, Tag, TagEnd};
 
 use super::calls;
-use crate::run::{all_errors, git, output, root};
+use crate::markdown::{anchor, attributes, resolve};
+use crate::run::{all_errors, root, tracked_files};
 
 /// Copies of earlier releases. They are not checked, and their names do not count as existing.
 const FROZEN: &str = "tests/compat/frozen/";
@@ -28,7 +29,7 @@ const GENERATED: &[&str] = &["web/pkg"];
 /// Files that define names.
 const CODE: &[&str] = &[".rs", ".js", ".mjs", ".ts", ".tsx"];
 
-/// Checks all files that Git tracks, and the tables of calls.
+/// Checks all files that Git tracks, and the tables of JavaScript calls.
 ///
 /// # Errors
 ///
@@ -38,8 +39,8 @@ pub fn check() -> Result<(), String> {
 }
 
 fn check_references() -> Result<(), String> {
-    let listed = output(git().args(["ls-files", "-z"])).ok_or("`git ls-files` failed")?;
-    let paths = listed.split('\0').filter(|path| root().join(path).is_file());
+    let listed = tracked_files()?;
+    let paths = listed.iter().map(String::as_str);
     // Binary files can be linked to, but have no text.
     let files = paths.map(|path| (path, fs::read_to_string(root().join(path)).unwrap_or_default()));
     let problems = Repository::new(files.collect()).problems();
@@ -191,30 +192,11 @@ impl Page {
 
     /// Derives the anchor as GitHub does, which numbers repeated headings.
     fn add_heading(&mut self, heading: &str) {
-        let slug = heading.to_lowercase().replace(' ', "-").replace(|c| !is_word(c) && c != '-', "");
+        let slug = anchor(heading);
         let numbered = (1..).map(|n| format!("{slug}-{n}"));
         let free = std::iter::once(slug.clone()).chain(numbered).find(|name| !self.anchors.contains(name));
         self.anchors.extend(free);
     }
-}
-
-fn attributes(html: &str, name: &str) -> Vec<String> {
-    let start = format!(" {name}=\"");
-    html.split(&start).skip(1).filter_map(|rest| Some(rest.split_once('"')?.0.to_owned())).collect()
-}
-
-/// The path from the root that `link` in the file `from` leads to, unless it leaves the repository.
-fn resolve(from: &str, link: &str) -> Option<String> {
-    let mut parts: Vec<&str> = if link.starts_with('/') { Vec::new() } else { from.split('/').collect() };
-    parts.pop();
-    for part in link.split('/') {
-        match part {
-            "" | "." => {}
-            ".." => parts.truncate(parts.len().checked_sub(1)?),
-            name => parts.push(name),
-        }
-    }
-    Some(parts.join("/"))
 }
 
 /// The pages below `docs/` that the comment on a line cites.

@@ -14,11 +14,11 @@ use crate::releases::{dist, semver};
 use crate::run::{all_errors, root};
 use crate::tools::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
-    ACTIONLINT, BROWSERS, CARGO_DENY, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NEXTEST, NFT,
-    NGINX, NODE, NPM, OPENSSL, POSTGRES, PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS,
-    SYSTEMD_ANALYZE, VALGRIND, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT, npm,
+    ACTIONLINT, BROWSERS, CARGO_DENY, CHROMIUM, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MDBOOK, MUSL_GCC,
+    NEXTEST, NFT, NGINX, NODE, NPM, OPENSSL, POSTGRES, PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS,
+    SEMVER_CHECKS, SYSTEMD_ANALYZE, VALGRIND, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT, npm,
 };
-use crate::{checks, consumer, fuzz, integrations, package, rust_tabs, structure};
+use crate::{checks, consumer, fuzz, integrations, package, reference, rust_tabs, site, structure};
 
 type Run = fn() -> Result<(), String>;
 
@@ -69,6 +69,11 @@ fn deterministic() -> Vec<Part> {
         Part::new("check/javascript", checks::javascript::check).needs(&[Tools(&[NODE, NPM])]),
         Part::new("check/dependencies", checks::dependencies).needs(&[Tools(&[CARGO_DENY])]),
         Part::new("check/workflows", checks::workflows).needs(&[Commit("HEAD"), Tools(&[ACTIONLINT])]),
+        Part::new("native/reference", || reference::check(&nextest::program()))
+            .needs(&[Tools(&[CURL])])
+            .after(&["build/native"])
+            .reads(PRODUCT)
+            .reads(&["docs/reference"]),
         Part::new("native/others", native::others).after(&["build/native"]),
     ]
 }
@@ -275,6 +280,7 @@ fn long() -> Vec<Part> {
 fn long_builds() -> Vec<Part> {
     vec![
         Part::new("long/consumer", consumer::test).after(&["check/consumer"]).reads(CONSUMER).reads(PRODUCT),
+        Part::new("long/site", site::test).needs(&[Commit("HEAD"), Tools(&[CHROMIUM, MDBOOK, NODE, NPM])]),
         Part::new("long/wasi", checks::wasi).reads(&["core/src", "sorted"]),
         Part::new("long/benchmarks", native::benchmarks).reads(PRODUCT).reads(&["bench", "docs"]),
         Part::new("long/rust-tabs", rust_tabs::build_as_in_tutorial)

@@ -79,6 +79,9 @@ pub const SEMVER_CHECKS: Tool = Tool {
     program: "cargo-semver-checks",
     source: Source::Crate("cargo-semver-checks", Version::Exactly("0.51.0")),
 };
+/// Builds the manual's site.
+pub const MDBOOK: Tool =
+    Tool { program: "mdbook", source: Source::Crate("mdbook", Version::Exactly("0.5.2")) };
 /// Compiles the fuzzing engine.
 pub const CXX: Tool = Tool { program: "c++", source: Source::Debian("g++") };
 
@@ -210,7 +213,7 @@ impl Tool {
                 let subcommand = self.program.strip_prefix("cargo-");
                 let printed =
                     output(Command::new(path).args(subcommand).arg("--version")).unwrap_or_default();
-                printed.split_whitespace().any(|word| word == wanted)
+                printed.split_whitespace().any(|word| word.trim_start_matches('v') == wanted)
             })
         })
     }
