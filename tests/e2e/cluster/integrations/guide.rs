@@ -54,8 +54,11 @@ pages! {
     reference_http: "reference/http",
     reference_http_client: "reference/http-client",
     reference_javascript: "reference/javascript",
+    reference_react: "reference/react",
     reference_stores_and_transports: "reference/stores-and-transports",
+    reference_surfaces: "reference/surfaces",
     reference_webrtc: "reference/webrtc",
+    reference_workerd: "reference/workerd",
 }
 
 /// The pages below `directory` that have examples but no test.

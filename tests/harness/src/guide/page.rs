@@ -12,6 +12,7 @@ const SHOWN: [&str; 4] = ["ini", "mermaid", "sql", "text"];
 const WITH_CARGO: &[&str] = &[
     "../README",
     "operations/deploy",
+    "reference/react",
     "reference/stores-and-transports",
     "start/browser",
     "start/cli",
