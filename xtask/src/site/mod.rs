@@ -66,12 +66,12 @@ pub(crate) fn test() -> Result<(), String> {
 }
 
 fn rustdoc(to: &Path) -> Result<(), String> {
-    // Otherwise the result would include whatever else has been documented.
-    let built = target().join("doc");
-    empty_directory(&built)?;
-    let packages = stage::CRATES.map(|(name, _)| format!("--package={name}"));
-    run(cargo_command().args(["doc", "--locked", "--no-deps", "--lib"]).args(packages))?;
-    fs::rename(&built, to).map_err(failed(to))
+    // In the usual directory, the result would include whatever else has been documented.
+    let build = target().join("site-rustdoc");
+    let mut doc = cargo_command();
+    doc.args(["doc", "--locked", "--no-deps", "--lib", "--target-dir"]).arg(&build);
+    run(doc.args(stage::CRATES.map(|(name, _)| format!("--package={name}"))))?;
+    fs::rename(build.join("doc"), to).map_err(failed(to))
 }
 
 fn show(site: &Path, port: u16) -> Result<(), String> {

@@ -84,8 +84,10 @@ fn declarations(files: &[String]) -> String {
         "# API documentation\n\n## JavaScript\n\nThe [reference](reference/javascript.md) lists the calls. \
         The TypeScript declarations document each of them, with its options:\n\n"
             .to_owned();
-    for file in files.iter().filter(|file| file.ends_with(".d.ts")) {
-        page.extend(file.strip_prefix("web/js/").map(|name| format!("* [`{name}`](/{file})\n")));
+    let names = files.iter().filter_map(|file| file.strip_prefix("web/js/"));
+    let is_public = |name: &&str| name.ends_with(".d.ts") && !name.trim_start_matches("types/").contains('/');
+    for name in names.filter(is_public) {
+        page += &format!("* [`{name}`](/web/js/{name})\n");
     }
     page
 }
