@@ -75,7 +75,7 @@ super::group::group! { $ swaps:
     /// Counterexample: a seat that has missed an erase votes for a later set. Another finishes that, and its receipt
     /// makes the set succeed although the key stays vacant.
     no_votes_after_an_end: NoVotesAfterAnEnd,
-    /// A swap whose generation is over has lost only if no seat at all has its receipt.
+    /// Unless a quorum abstains, a swap whose generation is over has lost only if no seat at all has its receipt.
     ///
     /// Counterexample: one seat has learned an update and returned its value. The update applies again after the erase.
     inquiries_ask_all_seats: InquiriesAskAllSeats,
@@ -85,6 +85,20 @@ super::group::group! { $ swaps:
     ///
     /// Counterexample: the swap is told that it lost. Then a late vote reaches its proposer, which returns the value.
     inquiries_close_the_register: InquiriesCloseTheRegister,
+    /// A store that has dropped a vote with a generation does not abstain in an inquiry about it.
+    ///
+    /// Counterexample: a silent seat has chosen an update with that vote. The update applies again after the erase.
+    voters_do_not_abstain: VotersDoNotAbstain,
+    /// The home seat's own vote in round 0 is an exception only if no seat has counted it, or can still do so.
+    counted_votes_are_votes: CountedVotesAreVotes,
+    /// A store abstains only for generations that it has left while it voted in its current epoch.
+    ///
+    /// Counterexample: a swap was chosen with the vote of a store that has been replaced. Its successor abstains.
+    abstentions_end_with_epoch: AbstentionsEndWithEpoch,
+    /// The replies to an inquiry no longer count once the seats have changed.
+    ///
+    /// Counterexample: one of three seats abstains. The cluster shrinks to that seat, whose reply becomes a quorum.
+    replies_are_of_one_roster: RepliesAreOfOneRoster,
     /// A put of a mutable entry that was sent goes on to a later generation only if a quorum flags none of its leases.
     ///
     /// Counterexample: the entry is chosen and erased before the put's seat learns that. It is then chosen again.

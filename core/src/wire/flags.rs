@@ -1,7 +1,7 @@
 //! What a query asks an acceptor about, and what the reply flags.
 //!
-//! Messages have only a list of leases for both. So receipts and horizons are written as sessions with a boot number
-//! that no node reaches, and only this module knows that.
+//! Messages have only a list of leases for both. So receipts, horizons and abstentions are written as sessions with a
+//! boot number that no node reaches, and only this module knows that.
 // See `docs/internals/formats.md`.
 
 use crate::sorted::{Gather, Set};
@@ -9,6 +9,10 @@ use crate::types::{Generation, Horizon, KeyVersion, Lease, NodeId, SwapId};
 
 const RECEIPT_BOOT: u64 = u64::MAX;
 const HORIZON_BOOT: u64 = u64::MAX - 1;
+const ABSTENTION_BOOT: u64 = u64::MAX - 2;
+
+/// Differs from the question, which a seat before 0.1.2 takes for a lease, and could flag as one.
+const ABSTAINS: Lease = Lease::Session { node: NodeId([0; 16]), boot: ABSTENTION_BOOT, n: 1 };
 
 /// One question of a query.
 #[derive(Clone, Copy)]
@@ -17,15 +21,19 @@ pub(crate) enum Subject<'a> {
     Lease(&'a Lease),
     /// Does it have the receipt of this swap?
     Receipt(SwapId),
+    /// Has it left this generation of the key without a vote that could have chosen a revision?
+    Abstention(Generation),
 }
 
 impl<'a> Subject<'a> {
     fn from_wire(lease: &'a Lease) -> Self {
-        let receipt = match *lease {
-            Lease::Session { node, boot: RECEIPT_BOOT, n } => SwapId::new(node.0, n),
-            _ => None,
-        };
-        receipt.map_or(Self::Lease(lease), Self::Receipt)
+        match *lease {
+            Lease::Session { node, boot: RECEIPT_BOOT, n } => {
+                SwapId::new(node.0, n).map_or(Self::Lease(lease), Self::Receipt)
+            }
+            Lease::Session { node, boot: ABSTENTION_BOOT, n: 0 } => Self::Abstention(generation_of(node)),
+            _ => Self::Lease(lease),
+        }
     }
 
     fn to_wire(self) -> Lease {
@@ -34,7 +42,15 @@ impl<'a> Subject<'a> {
             Self::Receipt(swap) => {
                 Lease::Session { node: NodeId(swap.lane()), boot: RECEIPT_BOOT, n: swap.number() }
             }
+            Self::Abstention(generation) => {
+                Lease::Session { node: node_of(generation), boot: ABSTENTION_BOOT, n: 0 }
+            }
         }
+    }
+
+    /// A yes to this question.
+    fn to_flag(self) -> Lease {
+        if let Self::Abstention(_) = self { ABSTAINS } else { self.to_wire() }
     }
 }
 
@@ -69,8 +85,9 @@ impl Asked {
         Self(leases.to_vec())
     }
 
-    pub(crate) fn receipt(swap: SwapId) -> Self {
-        Self(vec![Subject::Receipt(swap).to_wire()])
+    /// The inquiry about a swap in a generation that is over.
+    pub(crate) fn swap(swap: SwapId, generation: Generation) -> Self {
+        Self(vec![Subject::Receipt(swap).to_wire(), Subject::Abstention(generation).to_wire()])
     }
 
     pub(crate) fn from_wire(asked: Vec<Lease>) -> Self {
@@ -105,7 +122,7 @@ pub(crate) struct Flags(Vec<Lease>);
 
 impl Flags {
     pub(crate) fn add(&mut self, subject: Subject<'_>) {
-        let flag = subject.to_wire();
+        let flag = subject.to_flag();
         if self.0.last() != Some(&flag) {
             self.0.push(flag);
         }
@@ -125,7 +142,7 @@ impl Flags {
     }
 
     pub(crate) fn has(&self, subject: Subject<'_>) -> bool {
-        !self.0.is_empty() && self.0.contains(&subject.to_wire())
+        !self.0.is_empty() && self.0.contains(&subject.to_flag())
     }
 
     pub(crate) fn horizons(&self) -> Option<Horizons> {
@@ -134,17 +151,26 @@ impl Flags {
 
     /// The leases whose end the acceptor has accepted or learned.
     pub(crate) fn into_leases(mut self) -> Vec<Lease> {
-        self.0.retain(|flag| !matches!(flag, Lease::Session { boot: RECEIPT_BOOT | HORIZON_BOOT, .. }));
+        self.0.retain(|flag| {
+            !matches!(flag, Lease::Session { boot: RECEIPT_BOOT | HORIZON_BOOT | ABSTENTION_BOOT, .. })
+        });
         self.0
     }
 }
 
+fn node_of(generation: Generation) -> NodeId {
+    NodeId(u128::from(generation.0).to_be_bytes())
+}
+
+fn generation_of(node: NodeId) -> Generation {
+    Generation(u128::from_be_bytes(node.0) as u64)
+}
+
 fn write_horizon(Horizon(version): Horizon) -> Lease {
-    let node = NodeId(u128::from(version.generation.0).to_be_bytes());
-    Lease::Session { node, boot: HORIZON_BOOT, n: version.revision }
+    Lease::Session { node: node_of(version.generation), boot: HORIZON_BOOT, n: version.revision }
 }
 
 fn read_horizon(lease: &Lease) -> Option<Horizon> {
     let Lease::Session { node, boot: HORIZON_BOOT, n } = *lease else { return None };
-    Some(Horizon(KeyVersion { generation: Generation(u128::from_be_bytes(node.0) as u64), revision: n }))
+    Some(Horizon(KeyVersion { generation: generation_of(node), revision: n }))
 }

@@ -201,6 +201,7 @@ impl Replica {
         }
         membership.start_voting();
         self.store.vote_in(cx.rules, membership.epoch());
+        self.registers.table.dropped.start_voting(cx.rules);
         self.registers.table.raise_floor(cx.rules, membership.roster().floor);
         if cx.rules.grace_from_take_over() {
             self.detector.restart_grace(cx);

@@ -373,6 +373,7 @@ impl Registers {
                 (id, waiters).hash(hasher);
             }
         }
+        self.table.dropped.hash(hasher);
         self.fences.digest(hasher);
         self.queues.rivals.digest(hasher);
         self.attempts.may_skip_phase_1().hash(hasher);

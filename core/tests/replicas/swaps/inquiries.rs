@@ -89,6 +89,101 @@ fn a_quorum_without_the_receipt_shows_no_loss() {
     });
 }
 
+/// Seats 3 and 2 end the entry. Seat 1 has no working link to seat 3, and misses that.
+fn end_unnoticed() -> World {
+    let mut world = with_key(World::default());
+    world.arrives = Some(|from, to, message| from + to != 4 && (to != 1 || message.register().is_none()));
+    assert!(world.wins(3, end()));
+    let peek = world.call(1, peek(&key_at(1)), None);
+    assert_eq!(world.revision_of(peek), Some(0));
+    world
+}
+
+#[test]
+fn a_quorum_that_abstains_shows_a_loss() {
+    let mut world = end_unnoticed();
+    world.arrives = Some(|from, to, _| from + to != 4);
+    let call = world.finish(1, swap(0, 1));
+    assert!(is_told_of_loss(&world, call));
+}
+
+#[test]
+fn a_quorum_that_abstains_shows_the_loss_of_a_retry() {
+    let mut world = end_unnoticed();
+    world.arrives = Some(|from, to, _| from != 1 && to != 1);
+    world.call(1, swap(0, 1), None);
+    let call = world.finish(2, retry(0, 1));
+    assert!(is_told_of_loss(&world, call));
+}
+
+#[test]
+fn a_store_that_has_dropped_a_vote_does_not_abstain() {
+    needs!(VotersDoNotAbstain, |world| {
+        let mut world = with_key(world);
+        world.swap_and_fail();
+        assert!(world.wins(2, end()));
+        let call = world.finish(3, retry(0, 1));
+        !is_told_of_loss(&world, call)
+    });
+}
+
+#[test]
+fn a_home_seat_that_has_shared_its_vote_does_not_abstain() {
+    needs!(CountedVotesAreVotes, |world| {
+        let mut world = with_key(world);
+        world.nodes.get_mut(&1).unwrap().assume_distant();
+        // Seat 3 forwards a swap, and chooses it with its own vote and that of seat 1. Seat 1 gets no vote.
+        world.arrives = Some(|_, to, message| {
+            to != 2 && (to != 1 || matches!(message, Message::Forward { .. })) && !is_decision(message)
+        });
+        assert!(world.wins(3, swap(0, 1)));
+        world.kill(3);
+        world.arrives = Some(|_, _, message| match message {
+            Message::Accept { register, .. } => register.id != key_at(1),
+            _ => true,
+        });
+        let call = world.call(1, retry(0, 1), None);
+        assert!(world.wins(2, end()));
+        world.pass(3);
+        matches!(world.outcome(call), Some(Outcome::Failed { error }) if error.code() == "LeaseEnded")
+    });
+}
+
+#[test]
+fn an_abstention_is_no_part_of_a_later_quorum() {
+    needs!(RepliesAreOfOneRoster, |world| {
+        let mut world = with_key(world);
+        world.arrives = Some(|_, to, message| to != 1 && !is_decision(message));
+        assert!(world.wins(3, swap(0, 1)));
+        world.arrives = Some(|from, to, message| match message {
+            Message::ReadReply { .. } => false,
+            _ => from != 3 && to != 3,
+        });
+        assert!(world.wins(2, end()));
+        let call = world.call(1, retry(0, 1), None);
+        let alone = NextRoster::resized(&world.status(1), 1);
+        assert!(world.outcome(call).is_none() && world.change_roster(1, &alone));
+        matches!(world.outcome(call), Some(Outcome::Failed { error }) if error.code() == "LeaseEnded")
+    });
+}
+
+#[test]
+fn a_store_does_not_abstain_for_an_earlier_epoch() {
+    needs!(AbstentionsEndWithEpoch, |world| {
+        let mut world = with_key(world);
+        world.arrives = Some(|_, to, message| to != 1 && !is_decision(message));
+        assert!(world.wins(3, swap(0, 1)));
+        world.kill(3);
+        world.arrives = None;
+        assert!(world.wins(2, end()));
+        // Seat 1 has not voted, and is a quorum by itself afterwards.
+        let alone = NextRoster::resized(&world.status(1), 1);
+        assert!(world.change_roster(1, &alone));
+        let call = world.finish(1, retry(0, 1));
+        !is_told_of_loss(&world, call)
+    });
+}
+
 #[test]
 fn a_seat_that_has_restarted_cannot_rule_out_a_win() {
     needs!(InquiriesEndWithTerm, |world| {

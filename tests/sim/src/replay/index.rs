@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::wire::Message;
-use paxoskv_core::{Entry, KeyId, Lease, Opening, Round};
+use paxoskv_core::{Entry, KeyId, Lease, Opening, RequestId, Round};
 
 use super::receipts::Receipts;
 use crate::sim::trace::{Event, Trace};
@@ -35,6 +35,8 @@ pub(super) struct Index<'a> {
     pub(super) queries: BTreeMap<QueryName, Query<'a>>,
     /// The replies to each read, with their times.
     pub(super) read_replies: BTreeMap<QueryName, Vec<(usize, Witness)>>,
+    /// The stores that have held a vote for each write, with its round.
+    pub(super) voters: BTreeMap<RequestId, BTreeSet<(usize, Round)>>,
     pub(super) receipts: Receipts<'a>,
     /// All rounds, in rising order from 0.
     rounds: Vec<Round>,
@@ -66,6 +68,13 @@ impl<'a> Index<'a> {
                     for row in write.rows.values().flatten() {
                         index.rounds.extend(row.promised.map(|ballot| ballot.round));
                         index.rounds.extend(row.state.vote().map(|(ballot, _)| ballot.round));
+                        if let Some((ballot, entry)) = row.state.vote() {
+                            index
+                                .voters
+                                .entry(entry.writer())
+                                .or_default()
+                                .insert((write.store, ballot.round));
+                        }
                         row.state.entry().into_iter().for_each(|entry| index.add_leases(entry));
                     }
                 }

@@ -14,7 +14,7 @@
 //! | A new opening | Crash, which undoes what was learned but not written | `epochs` |
 //! | A freeze, a first vote in an epoch | Freeze, TakeOver. A sealed store sends no reply | `epochs` |
 //! | A value, a vacancy or a win | The conclusion of a read or of a ballot, for the latest try | `answers` |
-//! | The loss of a swap without a rival | Inquire: all stores reply, and none has restarted | `inquiries` |
+//! | The loss of a swap without a rival | Inquire: all stores reply and none has restarted, or a quorum abstains | `inquiries` |
 //! | A receipt, a horizon | TakeOver transfers them | `receipts` |
 //!
 //! # What is left out

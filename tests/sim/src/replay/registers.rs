@@ -222,7 +222,7 @@ impl<'a> Replay<'a> {
         }
         let proposal = Proposal { entry, real: real.clone(), votes: BTreeMap::new() };
         self.registers.proposals.insert((entry.version, ballot), proposal);
-        self.record_proposal(real.writer(), entry, ballot.epoch)?;
+        self.record_proposal(real.writer(), (ballot, entry), proposer)?;
         self.coverage.count(Step::Propose);
         Ok((ballot, entry))
     }

@@ -108,11 +108,35 @@ pub const NORMAL: &[Bounds] = &[
     },
     Bounds {
         name: "the inquiry of a swap, expiry and a crash",
-        needs: &[NoVotesAfterAnEnd, InquiriesAskAllSeats, InquiriesEndWithTerm, InquiriesCloseTheRegister],
+        needs: &[
+            NoVotesAfterAnEnd,
+            InquiriesAskAllSeats,
+            InquiriesEndWithTerm,
+            InquiriesCloseTheRegister,
+            VotersDoNotAbstain,
+        ],
         reaches: &[INQUIRY_WIN, VOID],
         calls: &[at(1, swap(0)).inquiring(), at(2, End(FIRST))],
         crashes: &[2],
         has_expiry: true,
+        ..OCCUPIED
+    },
+    Bounds {
+        name: "the inquiries of a swap in round 0 and of its retry",
+        needs: &[CountedVotesAreVotes],
+        reaches: &[ABSTENTIONS],
+        calls: &[at(0, swap(0)).inquiring(), at(1, Retry(0)).inquiring(), at(2, End(FIRST))],
+        ..OCCUPIED
+    },
+    Bounds {
+        name: "the inquiry of a retry after a store is replaced",
+        needs: &[AbstentionsEndWithEpoch],
+        rosters: &[THREE, REPLACED],
+        calls: &[
+            at(0, swap(0)).in_epoch(0),
+            at(2, End(FIRST)).in_epoch(0),
+            at(1, Retry(0)).in_epoch(1).inquiring(),
+        ],
         ..OCCUPIED
     },
     Bounds {

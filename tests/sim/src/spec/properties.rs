@@ -124,6 +124,12 @@ pub(super) const INQUIRY_WIN: Goal = ("a swap wins after its end, in the last ep
         && world.stores.iter().all(is_vacant)
 });
 
+pub(super) const ABSTENTIONS: Goal =
+    ("a swap loses by an inquiry that a store has not received", |_, world| {
+        world.history.answer.is_some_and(|answer| answer.outcome == Some(Outcome::Void))
+            && world.stores.iter().any(|store| store.generation == 0 && store.vote.is_some())
+    });
+
 pub(super) const VOID: Goal = ("a chosen swap loses by an inquiry, in the last epoch", |spec, world| {
     world.history.answer.is_some_and(|answer| {
         answer.outcome == Some(Outcome::Void) && is_chosen(world, answer) && is_in_last_epoch(spec, answer)

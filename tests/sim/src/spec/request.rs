@@ -4,6 +4,7 @@ use super::inquiry::{Inquiry, Sent};
 use super::read::{ReadReply, is_recent, was_vacant};
 use super::set::Set;
 use super::store::{Ballot, Entry, Store, Version, Vote, adopt};
+use super::world::FIRST;
 use super::{Id, Op, Outcome, Rule, Spec};
 
 /// What has happened, whether or not any store knows it. Only the properties depend on the fields after `round`.
@@ -91,6 +92,8 @@ pub(super) struct Request {
     earlier: Option<(Read, Version)>,
     /// Only for a call that inquires.
     sent: Option<Sent>,
+    /// Likewise: its ballot in round 0 of a revision, until the votes are counted.
+    uncounted: Option<Ballot>,
     is_done: bool,
 }
 
@@ -109,13 +112,30 @@ fn is_abandoned(spec: &Spec, call: Id) -> bool {
 }
 
 impl Request {
-    pub(super) fn awaits(&self, spec: &Spec, store: Id) -> bool {
-        let counts = match self.query {
-            None => false,
-            Some(Query::Inquiry(_)) => self.sent.is_some_and(|sent| sent.trusts(spec, store)),
-            Some(_) => true,
+    pub(super) fn new(spec: &Spec, call: Id) -> Self {
+        let sent = match resolve(spec, call) {
+            (writer, Op::Swap(expected)) if writer != call && spec.call(call).inquires => {
+                let entry = Entry { version: expected.next(), lease: FIRST, writer };
+                Some(Sent { entry, witnesses: Set::default() })
+            }
+            _ => None,
         };
-        counts && !self.replied.has(store)
+        Self { sent, ..Self::default() }
+    }
+
+    pub(super) fn awaits(&self, store: Id) -> bool {
+        self.query.is_some() && !self.replied.has(store)
+    }
+
+    /// Whether this was its ballot, and nobody has counted its seat's own vote, or still can.
+    pub(super) fn has_given_up(&self, ballot: Ballot) -> bool {
+        self.uncounted == Some(ballot) && !matches!(self.query, Some(Query::Accept { .. }))
+    }
+
+    /// Its Accept in round 0, which a store may vote for without any seat counting that.
+    pub(super) fn uncounted_vote(&self) -> Option<Vote> {
+        let Some(Query::Accept { vote, .. }) = self.query else { return None };
+        (self.uncounted == Some(vote.0)).then_some(vote)
     }
 
     pub(super) fn witnesses(&mut self) -> Option<&mut Set> {
@@ -170,7 +190,7 @@ impl Request {
             Entry { version: seat.open(), lease: seat.learned.map_or(writer, |base| base.lease), writer };
         self.has_proposed = true;
         let witnesses = spec.roster(seat.epoch).stores.iter().copied().collect();
-        self.sent = spec.call(call).inquires.then_some(Sent { entry: own, witnesses });
+        self.sent = self.sent.or(spec.call(call).inquires.then_some(Sent { entry: own, witnesses }));
         if !history.ended.has(own.lease) {
             history.timely.insert(writer);
         }
@@ -179,6 +199,7 @@ impl Request {
         let is_home = spec.roster(seat.epoch).stores[0] == id || !spec.keeps(Rule::HomeOnly);
         if is_home && seat.may_use_round_zero(spec.rules()) {
             seat.has_used_round_zero = true;
+            self.uncounted = self.sent.filter(Sent::is_swap).map(|_| ballot);
             self.send(seat.epoch, Query::Accept { vote: (ballot, own), is_flagged: false });
         } else {
             history.round += 1;
@@ -210,12 +231,12 @@ impl Request {
     }
 
     /// The query reaches a store, and the seat counts the reply. Returns `None` if the store refuses it, and otherwise
-    /// the answer for the client, if there is one yet.
+    /// the answer for the client, if there is one yet. `abstains_in` is the generation for which the store abstains.
     pub(super) fn deliver(
         &mut self,
         spec: &Spec,
         call: Id,
-        (id, store): (Id, &mut Store),
+        (id, store, abstains_in): (Id, &mut Store, Option<u8>),
         history: &mut History,
     ) -> Option<Option<Answer>> {
         match self.query.as_mut()? {
@@ -225,7 +246,10 @@ impl Request {
             Query::Accept { vote, is_flagged } => *is_flagged |= store.accept(spec.rules(), *vote)?,
             Query::End { lease } => store.accept_end(spec.rules(), *lease)?,
             Query::Read { read, replies } => replies.push(read.reply(spec, call, store)?),
-            Query::Inquiry(inquiry) => inquiry.deliver(spec, store)?,
+            Query::Inquiry(inquiry) => {
+                inquiry.deliver(spec, store)?;
+                inquiry.count(spec, self.sent?, id, abstains_in);
+            }
         }
         self.replied.insert(id);
         Some(self.has_enough_replies(spec).then(|| self.conclude(spec, call, history)).flatten())
@@ -266,6 +290,7 @@ impl Request {
             }
             Query::Accept { vote: (_, entry), is_flagged } => {
                 history.choose(spec, epoch, entry);
+                self.uncounted.take_if(|_| spec.keeps(Rule::CountedVotesAreVotes));
                 let has_won = entry.writer == request && (!is_flagged || !spec.keeps(Rule::WinMustBeInForce));
                 has_won.then_some(Answer { request, epoch, outcome: Some(Outcome::Won), read: None })
             }

@@ -83,12 +83,18 @@ rules! {
     // Inquiries.
     /// An acceptor that has accepted the end of an entry votes for no revision of it.
     NoVotesAfterAnEnd,
-    /// A swap has lost only if no seat at all has its receipt.
+    /// Unless a quorum abstains, a swap has lost only if no seat at all has its receipt.
     InquiriesAskAllSeats,
     /// An inquiry counts only the seats of the swap's first try, and none that has restarted since.
     InquiriesEndWithTerm,
     /// A store that replies has left the swap's generation, so it can no longer learn the swap.
     InquiriesCloseTheRegister,
+    /// A store that has dropped a vote with the swap's generation does not abstain.
+    VotersDoNotAbstain,
+    /// The home seat's own vote in round 0 is an exception only if no seat has counted it.
+    CountedVotesAreVotes,
+    /// A store abstains only for a generation that it has left while it voted in its current epoch.
+    AbstentionsEndWithEpoch,
     /// A put goes on to a later generation only if a quorum does not flag its lease.
     PutsInquireFirst,
 

@@ -1,8 +1,9 @@
 //! The state of the whole model, and its steps.
 
+use super::inquiry::Left;
 use super::request::{History, Request};
 use super::set::Set;
-use super::store::{Entry, Mode, Store, Version};
+use super::store::{Ballot, Entry, Mode, Store, Version};
 use super::{Call, Id, Rule, Spec};
 
 /// The request ID and the lease of the entry that a key may have at the start.
@@ -11,6 +12,8 @@ pub(super) const FIRST: Id = 7;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct World {
     pub(super) stores: Vec<Store>,
+    /// One for each store, but only with inquiries.
+    left: Vec<Option<Left>>,
     /// One for each call.
     requests: Vec<Request>,
     /// The epoch of the latest chosen roster, and whether a quorum has frozen in it.
@@ -31,8 +34,10 @@ pub enum Step {
     Inquire { call: Id },
     /// A store receives the query of a call, and its seat receives the reply.
     Deliver { call: Id, store: Id },
-    /// A store casts the deciding vote for an inquiring call, but its seat does not receive the reply.
+    /// A store casts the deciding vote for an inquiring call. Another seat may count it, but not its own.
     LoseVote { call: Id, store: Id },
+    /// A store votes in round 0 for an inquiring call, and no seat receives the reply.
+    HideVote { call: Id, store: Id },
     /// A store learns a chosen entry.
     Learn { store: Id, entry: Entry },
     /// A store writes what it has learned.
@@ -66,8 +71,9 @@ impl World {
             history.timely.insert(FIRST);
             history.learned.insert(FIRST);
         }
-        let requests = vec![Request::default(); spec.bounds.calls.len()];
-        Self { stores, requests, epoch: 0, is_frozen: false, history }
+        let requests = (0..).zip(spec.bounds.calls).map(|(call, _)| Request::new(spec, call)).collect();
+        let left = if spec.has_inquiries() { vec![None; stores.len()] } else { Vec::new() };
+        Self { stores, left, requests, epoch: 0, is_frozen: false, history }
     }
 
     /// The stores of an epoch's roster that meet a condition.
@@ -95,11 +101,11 @@ impl World {
                 steps.extend(request.vacancy(call, seat).map(|_| Step::FindVacancy { call }));
                 steps.extend(request.may_inquire(seat).then_some(Step::Inquire { call }));
             }
-            let awaited =
-                self.voters(spec, request.epoch).iter().filter(|store| request.awaits(spec, *store));
+            let awaited = self.voters(spec, request.epoch).iter().filter(|store| request.awaits(*store));
             for store in awaited {
                 steps.push(Step::Deliver { call, store });
                 steps.extend(request.may_lose_vote(spec).then_some(Step::LoseVote { call, store }));
+                steps.extend(request.uncounted_vote().map(|_| Step::HideVote { call, store }));
             }
         }
         for (store, state) in (0..).zip(&self.stores) {
@@ -207,6 +213,34 @@ impl World {
         self.drop_dead_queries(spec);
     }
 
+    /// The generation for which a store abstains, if it gets an inquiry now.
+    fn abstains_in(&self, spec: &Spec, id: Id) -> Option<u8> {
+        let (left, store) = (self.left.get(usize::from(id))?, self.stores[usize::from(id)]);
+        // The inquiry makes it leave, if it has not yet.
+        let left = left.or(Left::between(&store, &Store { generation: u8::MAX, ..store }))?;
+        let is_uncounted = |ballot: Ballot| {
+            ballot.seat == id && self.requests.iter().any(|request| request.has_given_up(ballot))
+        };
+        (left.vote.is_none_or(is_uncounted) || !spec.keeps(Rule::VotersDoNotAbstain))
+            .then_some(left.generation)
+    }
+
+    /// Notes the generations that stores have left in a step.
+    fn record_left(&mut self, spec: &Spec, before: &Self, step: Step) {
+        for ((left, before), after) in self.left.iter_mut().zip(&before.stores).zip(&self.stores) {
+            *left = left.or(Left::between(before, after));
+        }
+        let forgets = match step {
+            Step::Crash { store } => Some(store),
+            Step::TakeOver { store, .. } if spec.keeps(Rule::AbstentionsEndWithEpoch) => Some(store),
+            _ => None,
+        };
+        forgets
+            .and_then(|store| self.left.get_mut(usize::from(store)))
+            .into_iter()
+            .for_each(|left| *left = None);
+    }
+
     /// The state after a step, or `None` if a store refuses a query.
     pub(super) fn after(&self, spec: &Spec, step: Step) -> Option<Self> {
         let mut next = self.clone();
@@ -225,14 +259,18 @@ impl World {
             }
             Step::Inquire { call } => requests[usize::from(call)].inquire(&stores[seat(call)])?,
             Step::Deliver { call, store } => {
-                let acceptor = (store, &mut stores[usize::from(store)]);
+                let acceptor = (store, &mut stores[usize::from(store)], self.abstains_in(spec, store));
                 let request = &mut requests[usize::from(call)];
                 let answer = request.deliver(spec, call, acceptor, history)?;
                 answer.into_iter().for_each(|answer| request.answer(spec, call, answer, history));
             }
             Step::LoseVote { call, store } => {
-                let acceptor = (store, &mut stores[usize::from(store)]);
+                let acceptor = (store, &mut stores[usize::from(store)], None);
                 requests[usize::from(call)].deliver(spec, call, acceptor, history)?;
+            }
+            Step::HideVote { call, store } => {
+                stores[usize::from(store)]
+                    .accept(spec.rules(), requests[usize::from(call)].uncounted_vote()?)?;
             }
             Step::Learn { store, entry } => next.learn(spec, store, entry),
             Step::Write { store } => stores[usize::from(store)].on_disk = None,
@@ -262,6 +300,7 @@ impl World {
                 store.take_over(spec.rules(), &sources, spec.floor(store.epoch));
             }
         }
+        next.record_left(spec, self, step);
         Some(next)
     }
 }

@@ -18,7 +18,7 @@ use crate::replica::runtime::{Context, Identity, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::Set;
 use crate::transport::LinkId;
-use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, RequestId, Seats};
+use crate::types::{Ballot, Entry, Generation, Horizon, KeyId, Lease, Register, RequestId, Seats};
 use crate::wire::{Asked, Asking, Flags, Message, Subject, SwapKind};
 
 /// The state of one key's attempt.
@@ -36,6 +36,8 @@ pub(crate) struct Attempt {
     /// The request whose entry was in force when a quorum accepted it, in this generation.
     pub(in super::super) winner: Option<RequestId>,
     pub(in super::super) in_force: InForce,
+    /// This seat's last proposal of a revision in round 0, unless its own vote has been counted or shared since.
+    pub(in super::super) uncounted: Option<(Generation, Ballot)>,
 
     // No answer depends on the remaining fields.
     pub(in super::super) timer: StageTimer,
@@ -124,6 +126,7 @@ impl Hash for Attempt {
             queued,
             winner,
             in_force,
+            uncounted,
             retries,
             forwarding,
             // The remaining time is hashed separately. The start matters only for large messages, which models lack.
@@ -135,7 +138,8 @@ impl Hash for Attempt {
             // It only delays proposals, which the stage shows.
             line: _,
         } = self;
-        (generation, stage, query, pending, queued, winner, in_force, retries, forwarding).hash(hasher);
+        (generation, stage, query, pending, queued, winner, in_force, uncounted, retries, forwarding)
+            .hash(hasher);
     }
 }
 
@@ -149,6 +153,7 @@ impl Attempt {
             queued: Vec::new(),
             winner: None,
             in_force: InForce::Unknown,
+            uncounted: None,
             timer: StageTimer::default(),
             retries: Retries::default(),
             forwarding: Forwarding::default(),
@@ -299,6 +304,11 @@ impl Attempt {
                 self.in_force = InForce::Announced;
             }
         }
+    }
+
+    /// Records that this seat's vote may help some seat to learn an entry.
+    pub(in super::super) fn record_counted(&mut self, rules: Rules) {
+        self.uncounted.take_if(|_| rules.counted_votes_are_votes());
     }
 
     /// How long to wait for a quorum before retrying.

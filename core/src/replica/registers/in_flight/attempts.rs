@@ -188,7 +188,10 @@ impl Attempts {
         self.woken.push_back(slot);
         let is_checked = origin != Origin::Cluster && records.size.quota < u64::MAX;
         let admission = if is_checked { Admission::Unchecked } else { Admission::Admitted };
-        let pending = Pending::new(origin, goal, cx.query, admission);
+        let mut pending = Pending::new(origin, goal, cx.query, admission);
+        if pending.swap().is_some() && records.id(slot).is_some_and(|id| !id.is_system()) {
+            pending.record_retry();
+        }
         if pending.repeats(cx.rules, &attempt.pending) {
             return;
         }

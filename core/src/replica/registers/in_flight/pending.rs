@@ -169,7 +169,7 @@ impl Pending {
 
     /// Whether it waits for an inquiry. It is neither proposed nor answered meanwhile.
     pub(in super::super) fn is_in_doubt(&self, current: Generation) -> bool {
-        self.sent.as_ref().is_some_and(|sent| sent.generation < current || sent.inquiry.is_some())
+        self.sent.as_ref().is_some_and(|sent| sent.version.generation < current || sent.inquiry.is_some())
     }
 
     /// Whether it is a put whose own latch has ended after it was sent.
@@ -189,8 +189,14 @@ impl Pending {
             swap.settle(generation, chosen);
             self.sent.take_if(|_| swap.fate == Fate::Lost);
         } else {
-            self.sent.take_if(|sent| sent.generation == generation && sent.entry.request != chosen.request);
+            self.sent.take_if(|sent| sent.version.generation == generation && sent.writer != chosen.request);
         }
+    }
+
+    /// Lets an inquiry settle a swap that another seat may have proposed.
+    pub(super) fn record_retry(&mut self) {
+        let retry = self.swap().filter(|swap| swap.fate == Fate::Unknown && swap.value.is_some());
+        self.sent = retry.map(|swap| Box::new(Sent::retry(swap)));
     }
 
     /// Records that no seat has learned the write that it has sent, and that none can any more.
@@ -210,14 +216,19 @@ impl Pending {
         flags: &Flags,
     ) {
         let Some(sent) = &mut self.sent else { return };
-        let (asked, written) = (sent.asked(), sent.entry.first_version_in(sent.generation));
+        let (asked, written) = (sent.asked(), sent.version);
         let Some(inquiry) = &mut sent.inquiry else { return };
-        if inquiry.poll.record(from, query, ()) == Counted::Ignored {
+        if inquiry.poll.record(from, query, flags.has(Subject::Abstention(written.generation)))
+            == Counted::Ignored
+        {
             return;
         }
         // Each seat speaks only for itself here.
         inquiry.is_forgotten |= flags.horizons().is_some_and(|horizons| horizons.own >= Horizon(written));
         for subject in asked.subjects().filter(|subject| flags.has(*subject)) {
+            if let Subject::Abstention(_) = subject {
+                continue;
+            }
             inquiry.is_flagged = true;
             if let (Question::Leases, Subject::Lease(lease)) = (inquiry.question, subject) {
                 cx.emit(Event::Unused(lease.clone()));

@@ -2,23 +2,27 @@
 
 use std::time::Duration;
 
+use super::swap::Swap;
 use crate::replica::peers::Poll;
-use crate::types::{Entry, Epoch, Generation};
+use crate::types::{Entry, Epoch, Generation, KeyVersion, RequestId};
 use crate::wire::Asked;
 
-/// A client's write that has left this seat, and whose outcome is not known.
+/// A client's write that has left this seat or another, and whose outcome is not known.
 #[derive(Clone, Debug, Hash)]
 pub(in super::super) struct Sent {
-    pub(in super::super) generation: Generation,
-    pub(in super::super) entry: Entry,
-    /// `None` if a seat was missing.
+    /// The register that it competes for.
+    pub(in super::super) version: KeyVersion,
+    pub(in super::super) writer: RequestId,
+    /// `None` for the retry of a swap.
+    pub(in super::super) entry: Option<Entry>,
+    /// `None` for a retry, or if a seat was missing.
     pub(in super::super) term: Option<u64>,
     pub(in super::super) inquiry: Option<Inquiry>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Question {
-    /// Has any seat learned the swap?
+    /// Has any seat learned the swap, and does a quorum abstain?
     Receipt,
     /// Has a quorum accepted no end of the put's leases?
     Leases,
@@ -29,8 +33,8 @@ pub(crate) enum Question {
 #[derive(Clone, Debug, Hash)]
 pub(in super::super) struct Inquiry {
     pub(in super::super) question: Question,
-    /// Its replies count across the epochs of one term.
-    pub(in super::super) poll: Poll<()>,
+    /// Whether each seat abstains. Its replies count across the epochs of one term.
+    pub(in super::super) poll: Poll<bool>,
     pub(in super::super) term: u64,
     /// What the last query named. A seat that is past either does not reply.
     pub(in super::super) asked_in: (Epoch, Generation),
@@ -43,11 +47,20 @@ pub(in super::super) struct Inquiry {
 }
 
 impl Sent {
+    pub(in super::super) fn first(generation: Generation, entry: &Entry, term: Option<u64>) -> Self {
+        let (version, writer) = (entry.first_version_in(generation), entry.writer());
+        Self { version, writer, entry: Some(entry.clone()), term, inquiry: None }
+    }
+
+    pub(super) fn retry(swap: &Swap) -> Self {
+        Self { version: swap.expected.next(), writer: swap.request, entry: None, term: None, inquiry: None }
+    }
+
     /// What its queries ask about.
     pub(in super::super) fn asked(&self) -> Asked {
-        match self.entry.revision() {
-            0 => Asked::leases(&self.entry.leases),
-            _ => Asked::receipt(self.entry.writer().into()),
+        match &self.entry {
+            Some(entry) if entry.revision() == 0 => Asked::leases(&entry.leases),
+            _ => Asked::swap(self.writer.into(), self.version.generation),
         }
     }
 }

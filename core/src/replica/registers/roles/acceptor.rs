@@ -49,7 +49,7 @@ impl AcceptorHandler<'_> {
         let (rules, generation) = (self.cx.rules, query.register.generation);
         match self.table.vote(rules, query.slot, |acceptor| acceptor.prepare(rules, generation, ballot)) {
             Some(Answer::Promise(state)) => {
-                let ended = self.flagged(&query.register, asked, &state);
+                let ended = self.flagged(&query, asked, &state);
                 query.from.reply(self.cx, Message::Promise { query: query.id, state, ended });
             }
             Some(answer) => query.decline(self.cx, answer),
@@ -134,7 +134,11 @@ impl AcceptorHandler<'_> {
                     **next = Entry { value: Value::yes(), leases: Vec::new(), ..**next }
                         .stamped(next.stamp(), next.skipped());
                 }
-                let ended = self.flagged(&query.register, asked, &state);
+                if asked.subjects().any(|subject| matches!(subject, Subject::Abstention(_))) {
+                    // A crash must not take the store back to the generation that it has left.
+                    self.table.write_now(&query.register.id);
+                }
+                let ended = self.flagged(&query, asked, &state);
                 query.from.reply(self.cx, Message::ReadReply { query: query.id, state, ended });
             }
             Some(Err(answer)) => query.decline(self.cx, answer),
@@ -210,7 +214,8 @@ impl AcceptorHandler<'_> {
 
     /// The reply to what was asked, and about the leases of the accepted entry. A missing receipt shows something only
     /// beside the key's horizons.
-    fn flagged(&self, register: &Register, asked: &Asked, state: &AcceptorState) -> Vec<Lease> {
+    fn flagged(&self, query: &Query, asked: &Asked, state: &AcceptorState) -> Vec<Lease> {
+        let register = &query.register;
         let (records, mut flags, mut needs_horizons) = (&self.table.records, Flags::default(), false);
         let own = state.entry().map_or(&[][..], |entry| &entry.leases);
         let unasked = own.iter().filter(|lease| !asked.has_lease(lease)).map(Subject::Lease);
@@ -221,6 +226,7 @@ impl AcceptorHandler<'_> {
                     needs_horizons = true;
                     records.has_receipt(swap)
                 }
+                Subject::Abstention(generation) => self.abstains(query, generation),
             };
             if is_flagged {
                 flags.add(subject);
@@ -231,6 +237,17 @@ impl AcceptorHandler<'_> {
             merged
                 .map(|merged| Horizons { own: records.own_horizon(&register.id).unwrap_or(merged), merged }),
         )
+    }
+
+    /// Whether this store has left a generation without a vote, or with one that no seat has counted or ever will.
+    fn abstains(&self, query: &Query, generation: Generation) -> bool {
+        let Some(left) = self.table.dropped.find(&query.register.id, generation) else { return false };
+        let is_uncounted = |ballot| {
+            self.attempts.get(query.slot).is_some_and(|attempt| {
+                attempt.generation > generation && attempt.uncounted == Some((generation, ballot))
+            })
+        };
+        left.vote.is_none_or(is_uncounted) || !self.cx.rules.voters_do_not_abstain()
     }
 
     /// Whether the acceptor holds a vote for this ballot, and has promised no other.

@@ -7,6 +7,9 @@
 //! * **A swap** has won if any seat has its receipt. No acceptor votes for a revision of an entry whose end it has
 //!   accepted, so the swap precedes that end. If none has the receipt, no seat has learned the swap, and none can any
 //!   more. Nobody has seen it, so it has lost.
+//! * **A swap** has also lost, in any term and at any try, if a quorum *abstains* and lacks its receipt. An acceptor
+//!   abstains if it has left the generation without a vote that a seat could count. Had the swap been chosen, one of
+//!   them would have voted for it, and have learned it or a later revision. A quorum has the receipt of that.
 //! * **A put** of a mutable entry has lost if a quorum flags none of its leases, and only then goes on to a later
 //!   generation. It has won if its own latch has ended, because only a client that has read the entry erases it. A
 //!   compaction can end a latch too. So all seats must reply afterwards, in an epoch that this seat knows.
@@ -17,13 +20,15 @@
 use crate::replica::peers::{Electorate, Poll};
 use crate::replica::policy::timeouts;
 use crate::replica::registers::in_flight::attempt::Attempt;
-use crate::replica::registers::in_flight::decision::{Decision, Evidence, Inquired, Replies, decide};
+use crate::replica::registers::in_flight::decision::{
+    Abstentions, Decision, Evidence, Inquired, Replies, decide,
+};
 use crate::replica::registers::in_flight::pending::Goal;
 use crate::replica::registers::in_flight::sent::{Inquiry, Question, Sent};
 use crate::replica::registers::in_flight::swap::Fate;
 use crate::replica::registers::stored::table::Records;
 use crate::replica::runtime::{Context, Origin};
-use crate::types::{Entry, Generation, KeyId, Lease, Register, Span, page_of};
+use crate::types::{Entry, Generation, KeyId, Lease, Register, RequestId, Span, page_of};
 use crate::wire::Message;
 
 /// How often a question for all seats is repeated before a silent one counts as failed.
@@ -56,9 +61,8 @@ impl Inquirer<'_> {
                 _ => false,
             };
             if is_first && entry.is_mutable() && pending.origin != Origin::Cluster && !self.id.is_system() {
-                let (generation, term) =
-                    (attempt.generation, self.electorate.links_all_seats().then_some(self.term));
-                pending.sent = Some(Box::new(Sent { generation, entry: entry.clone(), term, inquiry: None }));
+                let term = self.electorate.links_all_seats().then_some(self.term);
+                pending.sent = Some(Box::new(Sent::first(attempt.generation, entry, term)));
             }
         }
     }
@@ -93,11 +97,16 @@ impl Inquirer<'_> {
     fn inquired(&self, goal: &Goal, sent: &Sent) -> Inquired {
         let question = match goal {
             Goal::Swap(_) => Some(Question::Receipt),
-            _ if self.records.has_ended(&Lease::own_latch(sent.entry.request)) => Some(Question::Epoch),
-            _ if self.records.is_expired(&sent.entry) => None,
+            _ if self.records.has_ended(&Lease::own_latch(sent.writer)) => Some(Question::Epoch),
+            _ if sent.entry.as_ref().is_some_and(|entry| self.records.is_expired(entry)) => None,
             _ => Some(Question::Leases),
         };
-        let inquiry = sent.inquiry.as_ref().filter(|inquiry| Some(inquiry.question) == question);
+        // Replies under an earlier roster are no part of a quorum of this one.
+        let is_current = |inquiry: &&Inquiry| {
+            Some(inquiry.question) == question
+                && (inquiry.term == self.term || !self.cx.rules.replies_are_of_one_roster())
+        };
+        let inquiry = sent.inquiry.as_ref().filter(is_current);
         let replies = match inquiry.map_or(0, |inquiry| inquiry.poll.count()) {
             count if count == self.electorate.seats().count() => Replies::All,
             count if count >= self.electorate.quorum() => Replies::Quorum,
@@ -106,24 +115,38 @@ impl Inquirer<'_> {
         Inquired {
             question,
             replies,
+            abstentions: self.abstentions(inquiry),
             term: self.term,
             is_flagged: inquiry.is_some_and(|inquiry| inquiry.is_flagged),
             is_forgotten: inquiry.is_some_and(|inquiry| inquiry.is_forgotten),
-            is_retired: question == Some(Question::Epoch) && self.is_retired(&sent.entry),
+            is_retired: question == Some(Question::Epoch) && self.is_retired(sent.writer),
             is_overdue: inquiry.is_some_and(|inquiry| inquiry.repeats > MAX_REPEATS),
         }
     }
 
-    /// Whether a compaction has ended the entry's latch.
-    fn is_retired(&self, entry: &Entry) -> bool {
-        let page = Span::of(&page_of(&Lease::own_latch(entry.request)).0);
+    fn abstentions(&self, inquiry: Option<&Inquiry>) -> Abstentions {
+        let (replies, quorum) =
+            (inquiry.map_or(&[][..], |inquiry| inquiry.poll.replies()), self.electorate.quorum());
+        let count = replies.iter().filter(|(_, abstains)| *abstains).count();
+        let linked = self.electorate.voters().iter().map(|(seat, _)| *seat).chain(self.electorate.own());
+        let awaited = linked.filter(|seat| replies.iter().all(|(from, _)| from != seat)).count();
+        match count {
+            _ if count >= quorum => Abstentions::Quorum,
+            _ if count + awaited >= quorum => Abstentions::Awaited,
+            _ => Abstentions::TooFew,
+        }
+    }
+
+    /// Whether a compaction has ended a put's latch.
+    fn is_retired(&self, put: RequestId) -> bool {
+        let page = Span::of(&page_of(&Lease::own_latch(put)).0);
         page.is_some_and(|page| self.records.is_retired(&page)) && self.cx.rules.retired_latches_show_no_win()
     }
 
     /// Sends a query to all seats, unless a recent one is under way. A sealed seat may not know all compactions yet.
     fn ask(&mut self, generation: Generation, sent: &mut Sent, question: Question) {
         debug_assert!(
-            question != Question::Receipt || generation > sent.generation,
+            question != Question::Receipt || generation > sent.version.generation,
             "a reply must close the register"
         );
         if !self.electorate.may_vote() {

@@ -357,6 +357,11 @@ impl ProposerHandler<'_> {
         let ballot =
             Ballot { epoch: self.electorate.epoch(), round: Round(0), seat, opening: self.cx.me.opening };
         let query = self.attempts.next_query(self.cx, slot);
+        if entry.revision() > 0
+            && let Some(attempt) = self.attempts.running_mut(slot)
+        {
+            attempt.uncounted = Some((register.generation, ballot));
+        }
         let proposer = Proposer::home(ballot, self.electorate.quorum(), entry.clone());
         self.attempts.start_waiting_for_quorum(
             self.cx,

@@ -126,6 +126,7 @@ impl ReplyHandler<'_> {
         self.cx.outbox.send(self.electorate.others(id), &decided);
         self.standbys.notify(self.cx, &decided, &entry);
         attempt.forwarding.senders = Seats::default();
+        attempt.record_counted(self.cx.rules);
         if in_force {
             attempt.record_win(generation, entry.writer());
             attempt.record_losers(self.cx.rules, &entry);

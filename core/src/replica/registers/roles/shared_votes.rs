@@ -60,6 +60,7 @@ impl AcceptorHandler<'_> {
                 flagged,
             };
             Sender { seat: to, link }.reply(self.cx, voted);
+            self.attempts.get_mut(slot).into_iter().for_each(|attempt| attempt.record_counted(rules));
         }
     }
 }

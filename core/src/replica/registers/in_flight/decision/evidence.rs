@@ -71,6 +71,7 @@ pub(crate) struct Inquired {
     /// `None` if a put has ended with a lease other than its own latch, which shows nothing.
     pub(crate) question: Option<Question>,
     pub(crate) replies: Replies,
+    pub(crate) abstentions: Abstentions,
     /// The current term of inquiries.
     pub(crate) term: u64,
     /// Whether a reply has flagged the receipt, or a lease of the put.
@@ -89,4 +90,13 @@ pub(crate) enum Replies {
     Few,
     Quorum,
     All,
+}
+
+/// How many seats have left a swap's generation without a vote that a seat could count.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Abstentions {
+    TooFew,
+    /// The linked seats that have yet to reply could complete a quorum.
+    Awaited,
+    Quorum,
 }

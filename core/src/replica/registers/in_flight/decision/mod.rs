@@ -28,7 +28,7 @@ use crate::wire::SwapKind;
 
 pub(in crate::replica::registers) use answer::Answer;
 pub(in crate::replica::registers) use evidence::{
-    Carrier, Evidence, Inquired, Offer, OwnLeases, Read, Replies, Stored,
+    Abstentions, Carrier, Evidence, Inquired, Offer, OwnLeases, Read, Replies, Stored,
 };
 
 /// What follows for a request from a piece of evidence.
@@ -257,27 +257,34 @@ impl Case<'_> {
 
     /// See [`inquiry`](crate::replica::registers::roles::inquiry) for why each case holds.
     fn by_inquiry<'a>(self, inquired: Inquired) -> Decision<'a> {
-        let Inquired { question, replies, is_flagged, .. } = inquired;
+        let Inquired { question, replies, abstentions, is_flagged, .. } = inquired;
         let Some(sent) = &self.request.sent else { return Wait };
         let is_chosen = self.request.swap().is_some_and(|swap| swap.fate == Fate::Chosen);
         let is_complete =
             replies == Replies::All || replies == Replies::Quorum && !self.rules.inquiries_ask_all_seats();
         let is_in_term =
             sent.term.is_some_and(|term| term == inquired.term || !self.rules.inquiries_end_with_term());
+        let may_have_won = is_chosen || is_flagged || inquired.is_forgotten;
+        let may_get_abstentions =
+            !may_have_won && abstentions == Abstentions::Awaited && !inquired.is_overdue;
+        let generation = sent.version.generation;
         match question {
             None => Decision::Unknowable,
             Some(Question::Leases) if !self.rules.puts_inquire_first() => Decision::Lost,
             Some(Question::Leases) if replies != Replies::Few && !is_flagged => Decision::Lost,
             Some(Question::Leases) => Wait,
+            Some(Question::Receipt) if abstentions == Abstentions::Quorum && !may_have_won => Decision::Lost,
+            Some(Question::Receipt) if !is_in_term && may_get_abstentions => Wait,
             // A seat may have lost what it knew.
             Some(_) if !is_in_term => Decision::Unknowable,
-            Some(Question::Receipt) if is_chosen || is_flagged => {
-                Tell(Answer::SwapWon { entry: sent.entry.clone(), generation: sent.generation })
-            }
+            Some(Question::Receipt) if is_chosen || is_flagged => sent
+                .entry
+                .clone()
+                .map_or(Decision::Unknowable, |entry| Tell(Answer::SwapWon { entry, generation })),
             Some(Question::Receipt) if is_complete && inquired.is_forgotten => Decision::Unknowable,
             Some(Question::Receipt) if is_complete => Decision::Lost,
             Some(Question::Epoch) if is_complete && inquired.is_retired => Decision::Unknowable,
-            Some(Question::Epoch) if is_complete => Tell(Answer::PutErased(sent.generation)),
+            Some(Question::Epoch) if is_complete => Tell(Answer::PutErased(generation)),
             Some(_) if inquired.is_overdue => Decision::Unknowable,
             Some(_) => Wait,
         }

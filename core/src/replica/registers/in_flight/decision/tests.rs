@@ -161,23 +161,52 @@ fn updates_and_sets() {
 #[test]
 fn inquiries() {
     let (entry, generation) = (&leased(1).into_mutable(), Generation(0));
-    let sent = || Some(Box::new(Sent { generation, entry: entry.clone(), term: Some(1), inquiry: None }));
+    let sent = || Some(Box::new(Sent::first(generation, entry, Some(1))));
     let swap = || Pending { sent: sent(), ..swapping(swap(0, Fate::Unknown)) };
     let put = || Pending { sent: sent(), ..put(entry, None, None) };
     let ask = |question, replies, change: fn(&mut Inquired)| {
-        let [is_flagged, is_forgotten, is_retired, is_overdue] = [false; 4];
-        let mut inquired =
-            Inquired { question, replies, term: 1, is_flagged, is_forgotten, is_retired, is_overdue };
+        let ([is_flagged, is_forgotten, is_retired, is_overdue], abstentions) =
+            ([false; 4], Abstentions::TooFew);
+        let mut inquired = Inquired {
+            question,
+            replies,
+            abstentions,
+            term: 1,
+            is_flagged,
+            is_forgotten,
+            is_retired,
+            is_overdue,
+        };
         change(&mut inquired);
         Evidence::Inquiry(inquired)
     };
     let [receipt, leases, epoch] = [Question::Receipt, Question::Leases, Question::Epoch].map(Some);
+    let abstentions = |change| ask(receipt, Replies::Quorum, change);
     let won = Tell(Answer::SwapWon { entry: entry.clone(), generation });
     assert_rows([
         ("in doubt", swap(), store(&permanent(2)), Wait),
         ("one receipt", swap(), ask(receipt, Replies::Few, |it| it.is_flagged = true), won),
         ("none in a quorum", swap(), ask(receipt, Replies::Quorum, |_| {}), Wait),
         ("none at all", swap(), ask(receipt, Replies::All, |_| {}), Lost),
+        ("abstentions", swap(), abstentions(|it| it.abstentions = Abstentions::Quorum), Lost),
+        (
+            "the same in another term",
+            swap(),
+            abstentions(|it| (it.abstentions, it.term) = (Abstentions::Quorum, 2)),
+            Lost,
+        ),
+        (
+            "the same within a horizon",
+            swap(),
+            abstentions(|it| (it.abstentions, it.is_forgotten) = (Abstentions::Quorum, true)),
+            Wait,
+        ),
+        (
+            "another term, and a seat to come",
+            swap(),
+            abstentions(|it| (it.abstentions, it.term) = (Abstentions::Awaited, 2)),
+            Wait,
+        ),
         ("another term", swap(), ask(receipt, Replies::All, |it| it.term = 2), Unknowable),
         ("horizon", swap(), ask(receipt, Replies::All, |it| it.is_forgotten = true), Unknowable),
         ("silent seat", swap(), ask(receipt, Replies::Quorum, |it| it.is_overdue = true), Unknowable),

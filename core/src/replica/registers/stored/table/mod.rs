@@ -22,6 +22,7 @@ mod additions;
 mod changes;
 mod counting;
 mod cut;
+mod dropped;
 mod floor;
 mod groups;
 mod held;
@@ -47,6 +48,7 @@ use crate::types::{
 };
 
 pub(crate) use cut::Cut;
+use dropped::DroppedVotes;
 use held::Held;
 pub(crate) use journal::{Journal, KEYS_PER_BATCH, PER_ROW};
 use leases::Leases;
@@ -84,6 +86,7 @@ pub(crate) struct Table {
     pub(crate) records: Records,
     pub(crate) journal: Journal,
     pub(crate) leases: Leases,
+    pub(crate) dropped: DroppedVotes,
     /// The pages of ended leases that the next compaction can retire.
     pub(crate) spent: Vec<KeyId>,
 }
@@ -95,6 +98,7 @@ impl Table {
             records: Records::new(seats),
             journal: Journal::default(),
             leases: Leases::default(),
+            dropped: DroppedVotes::default(),
             spent: Vec::new(),
         }
     }
@@ -168,6 +172,9 @@ impl Table {
                 "a promise never falls"
             );
         } else {
+            if before.is_learned {
+                self.dropped.record(&record.id, before.generation, before.voted);
+            }
             // Other seats have to learn that the earlier generation is over.
             self.journal.record_change(&mut self.records, slot);
         }
@@ -212,6 +219,9 @@ impl Table {
             id: record.id.clone(),
             version: entry.version_in(generation),
         });
+        if generation > record.held.generation() {
+            self.dropped.record_held(&record.id, &record.held);
+        }
         if !record.held.change(|acceptor| acceptor.learn(cx.rules, generation, entry)) {
             return false;
         }
@@ -329,6 +339,7 @@ impl Table {
     fn vacate(&mut self, slot: Slot, generation: Generation) {
         let Some(record) = self.records.opened_mut(slot) else { return };
         let before = std::mem::replace(&mut record.held, Held::Vacant(generation));
+        self.dropped.record_held(&record.id, &before);
         self.reindex_leases(slot, before.entry().map_or(&[], |entry| &entry.leases));
     }
 
@@ -400,6 +411,7 @@ impl Table {
                 writes.puts.push(encode_row(record));
             }
         }
+        self.dropped.is_recording |= !self.leases.has_deferred();
         if has_discarded {
             writes.puts.push(Record { key: last_change_key(), value: encode(&self.journal.last_change()) });
         }
