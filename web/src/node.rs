@@ -246,7 +246,8 @@ impl Node {
     }
 
     /// Resolves to a key's value and generation, or to `undefined` if it is vacant. `local` reads only what has already
-    /// been learned, and `wait` waits for a value.
+    /// been learned, and `wait` waits for a value. With `guess`, it resolves to an entry that an update can try to
+    /// replace without a read, if there is one.
     pub fn get(
         &self,
         bucket: &str,
@@ -254,8 +255,12 @@ impl Node {
         local: bool,
         wait: bool,
         timeout: f64,
+        guess: Option<bool>,
     ) -> Result<Call, Thrown> {
         let get = self.cluster.get(Key::from_cbor(key)?).bucket(bucket).timeout(duration(timeout));
+        if guess == Some(true) {
+            return Ok(Call::new(get.guess()));
+        }
         let get = if local { get.local() } else { get };
         Ok(Call::new(if wait { get.wait() } else { get }))
     }

@@ -289,6 +289,7 @@ fn keyed(op: &Op) -> Option<(&'static str, &KeyId)> {
     match op {
         Op::Put { id, .. } => Some(("put", id)),
         Op::Get { id } | Op::Peek { id } => Some(("get", id)),
+        Op::Guess { id } => Some(("guess", id)),
         Op::Swap { id, .. } | Op::Update { id, .. } | Op::Set { id, .. } => Some(("swap", id)),
         Op::Watch { id, .. } | Op::WatchRevision { id, .. } => Some(("watch", id)),
         _ => None,

@@ -45,6 +45,7 @@ impl Awaits {
             Op::Put { turn: None, within: None, .. }
             | Op::Get { .. }
             | Op::Peek { .. }
+            | Op::Guess { .. }
             | Op::Swap { .. }
             | Op::Update { .. }
             | Op::Set { .. }

@@ -24,7 +24,7 @@ impl Entry {
 }
 
 /// A version number. Its major, minor and patch numbers take 16 bits each.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Release(pub(crate) u64);
 
 impl Release {
@@ -36,6 +36,9 @@ impl Release {
 
     /// The release of protocol 10, which does not announce its number.
     pub(crate) const SILENT: Self = Self::new(0, 1, 0);
+
+    /// The first release whose seats abstain in inquiries.
+    pub(crate) const ABSTAINS: Self = Self::new(0, 1, 2);
 
     const fn new(major: u16, minor: u16, patch: u16) -> Self {
         Self((major as u64) << 32 | (minor as u64) << 16 | patch as u64)

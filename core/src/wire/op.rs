@@ -33,6 +33,12 @@ pub enum Op {
         /// The key.
         id: KeyId,
     },
+    /// Like [`Peek`](Self::Peek), for a write that is to follow. A seat that may be far behind answers that the key is
+    /// absent, as do seats before 0.1.2.
+    Guess {
+        /// The key.
+        id: KeyId,
+    },
     /// Requests one seat's report about itself. The outcome is a value that encodes it.
     Report {
         /// The kind of report.
@@ -289,6 +295,7 @@ wire_enum!(Op, "an operation" {
     210 => StoreStatus { within, is_recovering },
 } written_as {
     Self::Report { report } => Self::Peek { id: report.key() },
+    Self::Guess { id } => Self::Peek { id: report::guess_key(id) },
     Self::LeaveNotice {} => Self::Peek { id: report::leave_notice_key() },
 } read_by Op::restore);
 
@@ -298,6 +305,7 @@ impl Op {
         match &self {
             Self::Peek { id } if !id.is_system() => self,
             Self::Peek { id } if *id == report::leave_notice_key() => Self::LeaveNotice {},
+            Self::Peek { id } if let Some(id) = report::guessed_by(id) => Self::Guess { id },
             Self::Peek { id } => Report::of_key(id).map_or(self, |report| Self::Report { report }),
             _ => self,
         }

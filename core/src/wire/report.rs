@@ -1,4 +1,4 @@
-//! Reports and the leave notice, which travel as Peeks at reserved keys.
+//! Reports, guesses and the leave notice, which travel as Peeks at reserved keys.
 //!
 //! Nothing is ever decided there, so a seat whose release lacks a report answers that its key is absent.
 // See `docs/internals/formats.md`.
@@ -12,6 +12,7 @@ const FINDINGS: &str = "$findings";
 const HEALTH: &str = "$health";
 const CLAIMS: &str = "$claims";
 const RELEASES: &str = "$releases";
+const GUESS: &str = "$guess";
 const LEAVE_NOTICE: &str = "$standing";
 
 /// What one seat reports about itself, without consulting a quorum.
@@ -61,6 +62,14 @@ impl Report {
     }
 }
 
+pub(super) fn guess_key(of: &KeyId) -> KeyId {
+    KeyId::join(GUESS, &encode(of))
+}
+
+pub(super) fn guessed_by(id: &KeyId) -> Option<KeyId> {
+    id.is_in(GUESS).then(|| decode(id.key()).ok())?
+}
+
 /// The key is `[0, false]`.
 pub(super) fn leave_notice_key() -> KeyId {
     KeyId::join(LEAVE_NOTICE, &[0x82, 0x00, 0xf4])
@@ -74,12 +83,13 @@ mod tests {
     #[test]
     fn reports_and_notices_travel_as_peeks() {
         let report = |report| Op::Report { report };
-        let cases: [(Op, &str, &[u8]); 6] = [
+        let cases: [(Op, &str, &[u8]); 7] = [
             (report(Report::Usage), "$usage", &[0]),
             (report(Report::VacantKeys), "$vacant", &[0]),
             (report(Report::Findings), "$findings", &[0]),
             (report(Report::Health { compare: false }), "$health", &[0xf4]),
             (report(Report::Health { compare: true }), "$health", &[0xf5]),
+            (Op::Guess { id: KeyId::join("b", &[7]) }, "$guess", &[0x82, 0x61, b'b', 0x41, 7]),
             (Op::LeaveNotice {}, "$standing", &[0x82, 0, 0xf4]),
         ];
         for (op, bucket, key) in cases {

@@ -7,6 +7,7 @@ import { keepingTurn } from "../common/slow_update.js";
 import { queuesOf, updateInTurn } from "../common/update.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 import { timed } from "./calls.js";
+import { Guess } from "./guess.js";
 
 /** @typedef {import("./tab.js").Tab} Tab */
 /** @typedef {{ bucket: string, timeout: number, signal?: AbortSignal, ttl?: number, changeTtl?: boolean }} Options */
@@ -44,16 +45,20 @@ export async function update(tab, key, change, create, { bucket, timeout, signal
   const timedOut = () => new PaxosError("Timeout", "the function of update took too long; nothing was changed");
   const limited = (/** @type {() => unknown} */ work, /** @type {() => Error} */ error) =>
     clock.within(left(), error, (/** @type {AbortSignal} */ late) => unlessLeaving(tab, work(), signal, late));
+  const get = (/** @type {boolean} */ isGuess) =>
+    timed(tab, { timeout: left(), signal }, (core, time) => core.get(bucket, key, false, false, time, isGuess));
+  const guess = new Guess(() => get(true), () => get(false));
   /** @type {import("../common/update.js").Steps} */
   const steps = {
     async get(turn) {
       if (turn) await limited(() => turn, () => tab.timedOut());
-      return timed(tab, { timeout: left(), signal }, (core, time) => core.get(bucket, key, false, false, time));
+      return guess.entry();
     },
     put: (value) => create(value, left()),
-    swap: (version, value) => swap(tab, key, version, value, { bucket, timeout: left(), signal, ttl, changeTtl }),
+    swap: (version, value) =>
+      guess.swap(value, () => swap(tab, key, version, value, { bucket, timeout: left(), signal, ttl, changeTtl })),
   };
-  const compute = (/** @type {unknown} */ old) => limited(() => change(old), timedOut);
+  const compute = (/** @type {unknown} */ old) => limited(() => guess.apply(change, old), timedOut);
   return updateInTurn(queuesOf(tab), `${key} ${bucket}`, ...keepingTurn(compute, steps), PaxosError);
 }
 

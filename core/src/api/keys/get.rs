@@ -41,6 +41,16 @@ impl Get {
         Self { caller: self.caller.waiting(), wait: true, ..self }
     }
 
+    /// Resolves to an entry, possibly outdated, that an update can try to replace without a read. For JavaScript, whose
+    /// updates run outside this crate.
+    #[doc(hidden)]
+    pub fn guess(self) -> BoxFuture<Option<Found>> {
+        Box::pin(async move {
+            let call = self.caller.begin();
+            call.guess(&call.key_id(self.target)?).await
+        })
+    }
+
     /// The fast path for a cached permanent value, which skips setting up a call.
     fn known(&self) -> Option<Found> {
         let Target { bucket: Ok(bucket), key: Ok(key) } = &self.target else { return None };

@@ -6,6 +6,7 @@ pub(super) mod erase_prefix;
 pub(super) mod expiry;
 pub(super) mod get;
 pub(super) mod get_or;
+pub(super) mod guess;
 mod identified;
 pub(super) mod known;
 pub(super) mod lanes;

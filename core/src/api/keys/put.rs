@@ -260,16 +260,17 @@ impl Put {
             write.finish().await;
             return result;
         }
+        // A clone may have sent the same entry before, and must then find it instead of replacing it.
+        let is_unique =
+            self.request.as_ref().is_none_or(|id| Arc::strong_count(id) == 1 && id.get().is_none());
         if is_plain_set
-            && let Some(last) = call.busy_entry(&id)
+            && let Some(last) =
+                if is_unique { Box::pin(call.guess(&id)).await? } else { call.busy_entry(&id) }
             && self.leases.iter().all(|lease| last.leases().contains(lease))
             && let Some(chosen) = Box::pin(set_from(&call, &id, last, &value)).await?
         {
             return Ok(chosen);
         }
-        // A clone may have sent the same entry before.
-        let is_unique =
-            self.request.as_ref().is_none_or(|id| Arc::strong_count(id) == 1 && id.get().is_none());
         let request = match &self.request {
             // A clone can run at any later time.
             Some(shared) if !is_unique => *shared.get_or_init(|| RequestId(call.lasting_nonce())),

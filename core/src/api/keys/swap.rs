@@ -75,7 +75,7 @@ impl Cluster {
         self.put(key, value).overwriting()
     }
 
-    /// Reads a key, applies `change` and swaps the result in, until a swap wins.
+    /// Applies `change` to a key's value and swaps the result in, until a swap wins.
     ///
     /// For a vacant key, `change` gets `None` and the key is created as mutable. It may be called several times, and
     /// only its last result takes effect. Earlier calls can get an outdated value, or that of another call which is not
@@ -250,7 +250,7 @@ impl<'a> Update<'a> {
             return result;
         }
         // `None` if the key has to be read.
-        let mut guess = call.busy_entry(&id);
+        let mut guess = call.guess(&id).await?;
         // Set once the call continues alone.
         let mut lane = None;
         loop {

@@ -168,6 +168,10 @@ impl Call {
                 self.hedges > 0 || self.tries.has_abandoned() || writes_revision(&self.op)
             }
             (Op::End { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => true,
+            // Seats can have different limits.
+            (op, Outcome::Failed { error: Error::TooLarge { .. } }) => {
+                op.as_swap().is_some() && self.tries.has_abandoned()
+            }
             (_, Outcome::Failed { error: Error::StoreFull { .. } }) => {
                 self.tries.has_abandoned() && rules.full_means_no_effect()
             }
@@ -206,7 +210,9 @@ impl Call {
                 }
             ),
             Outcome::Keys { items, .. } => !items.is_empty(),
-            Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. } | Op::Report { .. }),
+            Outcome::Absent { .. } => {
+                !matches!(self.op, Op::Peek { .. } | Op::Guess { .. } | Op::Report { .. })
+            }
             _ => true,
         }
     }

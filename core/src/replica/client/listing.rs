@@ -52,7 +52,7 @@ fn known_entry(records: &Records, slot: Slot) -> Option<(&Entry, Generation)> {
 }
 
 /// A key's value, as far as this seat has learned.
-pub(super) fn peek(records: &Records, id: &KeyId) -> Outcome {
+pub(crate) fn peek(records: &Records, id: &KeyId) -> Outcome {
     let Some(slot) = records.find(id) else {
         return Outcome::Absent { generation: records.floor_of(id) };
     };

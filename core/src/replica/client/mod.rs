@@ -31,6 +31,7 @@ mod walks;
 mod watches;
 mod window;
 
+pub(crate) use listing::peek;
 pub(crate) use remote::{Remote, Response};
 pub(crate) use requests::{Request, Requests, respond, timer_of};
 pub(crate) use routing::{is_local, preferred_seat};

@@ -59,6 +59,8 @@ pub(super) fn profile(op: &Op) -> Profile<'_> {
         Op::Put { id, .. } | Op::Swap { id, .. } | Op::Update { id, .. } | Op::Set { id, .. } => {
             (Quorum, HomeOf(id), Always)
         }
+        // It starts where the write will, and must not wait for a slow seat either.
+        Op::Guess { id } => (Quorum, HomeOf(id), Always),
         Op::End { lease } => (Quorum, HomeOfEnd(lease), Always),
         // A client that steals a lock must have its put queued before it learns which holder to end.
         Op::Get { id } if id.is_in("$lock") => (Quorum, HomeOf(id), Always),

@@ -238,6 +238,7 @@ impl Requests {
             // `dispatch` answers some of these, and the others are only for this node's own handle.
             Op::Status {}
             | Op::Combine {}
+            | Op::Guess { .. }
             | Op::LeaveNotice {}
             | Op::StoreStatus { .. }
             | Op::Backup { .. }

@@ -6,7 +6,8 @@ use crate::replica::Replica;
 use crate::replica::client::{self, Request, status};
 use crate::replica::liveness::Outgoing;
 use crate::replica::runtime::Origin;
-use crate::types::{CallId, Effect, Error, SESSIONS};
+use crate::transport::LinkId;
+use crate::types::{CallId, Effect, Error, Generation, Release, SESSIONS};
 use crate::wire::{Op, Outcome, Report, Signal};
 
 /// Whether a node with a store answers this itself, even before it can vote.
@@ -97,6 +98,13 @@ impl Replica {
         if let Op::Combine {} = request.op {
             return client::respond(&mut self.cx.outbox, request.origin, Signal::MayCombine.into());
         }
+        if let Op::Guess { id } = &request.op {
+            let outcome = match self.may_guess() {
+                true => client::peek(self.registers.records(), id),
+                false => Outcome::Absent { generation: Generation(0) },
+            };
+            return client::respond(&mut self.cx.outbox, request.origin, outcome);
+        }
         let Some(request) = self.handle_mail(request) else { return };
         let (cx, origin) = (&mut self.cx, request.origin);
         if matches!(request.op, Op::Status {}) && cx.me.seat.is_some() {
@@ -135,6 +143,23 @@ impl Replica {
             );
         }
         self.requests.start(cx, self.peers.electorate(), &mut self.registers, &mut self.watches, request);
+    }
+
+    /// Whether a swap from this seat's entry can be told of its loss, if that entry is outdated. That takes receipts
+    /// that have not expired, and seats that remember the end of its generation.
+    fn may_guess(&self) -> bool {
+        let electorate = self.peers.electorate();
+        let is_in_step = |link: &LinkId| {
+            let claim = self.peers.hello(*link).and_then(|hello| hello.claim);
+            claim.is_some_and(|claim| {
+                self.catch_up.has_pulled_all_of(claim.store)
+                    && self.quotas.release_of(claim) >= Some(Release::ABSTAINS)
+            }) && !self.cx.avoids(*link)
+        };
+        electorate.may_vote()
+            && !self.stall.is_stalled()
+            && electorate.links_all_seats()
+            && electorate.voter_links().iter().all(is_in_step)
     }
 
     /// Executes a request about messages between members. Returns any other request.

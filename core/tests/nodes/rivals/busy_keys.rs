@@ -156,10 +156,10 @@ fn concurrent_updates_share_swaps_but_not_versions() {
 }
 
 #[test]
-fn only_the_first_write_of_an_idle_key_reads_it() {
+fn a_write_of_an_idle_key_needs_no_read() {
     let (mut world, nodes) = cluster(10, "");
     world.pass(100 * MS);
-    for (job, rounds) in [(Job::Set, 2), (Job::Update, 1), (Job::Set, 1)] {
+    for (job, rounds) in [(Job::Set, 1), (Job::Update, 1), (Job::Set, 1)] {
         let (node, began) = (nodes[0].clone(), world.timer.now());
         world.run(async move { write(&node, job).await });
         assert_eq!(world.timer.now() - began, rounds * 20 * MS);

@@ -1,6 +1,8 @@
 //! Keys and their values: encoding, swaps, updates and erases.
 
 #[cfg(not(target_family = "wasm"))]
+mod guesses;
+#[cfg(not(target_family = "wasm"))]
 mod keys;
 #[cfg(not(target_family = "wasm"))]
 mod missed_erases;

@@ -46,7 +46,7 @@ impl<'a> Refresh<'a> {
     pub(super) async fn check_ttl(&mut self, renews_first: bool) -> Result<(), Error> {
         // A seat's own copy can have an old TTL. So a renewal confirms a match, and a second read a mismatch.
         for may_peek in [renews_first, false] {
-            let Some(state) = read_for_swap(self.call, self.session, may_peek).await? else { return Ok(()) };
+            let Some(state) = self.read_session(may_peek).await? else { return Ok(()) };
             if self.sliding.refuses(SessionInfo::of(state.entry()).ttl) {
                 continue;
             }
@@ -58,6 +58,18 @@ impl<'a> Refresh<'a> {
             }
         }
         Err(Error::invalid("this key exists with another ttl: add the option that changes the ttl"))
+    }
+
+    /// Like [`read_for_swap`], which only a seat can spare the read.
+    async fn read_session(&self, may_peek: bool) -> Result<Option<Found>, Error> {
+        if may_peek
+            && !self.call.cluster.shared.has_seat
+            && let Some(state) = self.call.ask_seat(self.session.state_key()).await?
+            && state.cbor() != SessionInfo::closed().cbor()
+        {
+            return Ok(Some(state));
+        }
+        read_for_swap(self.call, self.session, may_peek).await
     }
 
     /// Runs the write, and completes it if it wins.

@@ -37,7 +37,10 @@ impl<'a> SlidingWrite<'a> {
         value: &Value,
         overwrites: bool,
     ) -> Result<Chosen, Error> {
-        let mut current = self.read().await?;
+        let guess = if overwrites { self.call.guess(self.id).await? } else { None };
+        // An outdated entry must not be the reason for a refusal.
+        let mut is_guess = guess.is_some();
+        let mut current = if is_guess { guess } else { self.read().await? };
         loop {
             if let Some(found) = current {
                 if !overwrites {
@@ -48,17 +51,28 @@ impl<'a> SlidingWrite<'a> {
                         false,
                     ));
                 }
-                let mut refresh = Refresh::new(self.call, &found, self.sliding)?;
-                refresh.before_write(&found, value).await?;
+                let mut refresh = match self.prepare(&found, value).await {
+                    Err(Error::InvalidArgument { .. }) if is_guess => {
+                        (current, is_guess) = (self.read().await?, false);
+                        continue;
+                    }
+                    prepared => prepared?,
+                };
                 if let Some(chosen) = refresh.write(pin!(set_from(self.call, self.id, found, value))).await? {
                     return Ok(chosen);
                 }
             }
             match self.create(value.clone()).await? {
                 chosen if chosen.won() => return Ok(chosen),
-                lost => current = Some(lost.found().clone()),
+                lost => (current, is_guess) = (Some(lost.found().clone()), false),
             }
         }
+    }
+
+    async fn prepare(&self, found: &Found, value: &Value) -> Result<Refresh<'a>, Error> {
+        let mut refresh = Refresh::new(self.call, found, self.sliding)?;
+        refresh.before_write(found, value).await?;
+        Ok(refresh)
     }
 
     pub(super) async fn read(&self) -> Result<Option<Found>, Error> {

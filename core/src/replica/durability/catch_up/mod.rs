@@ -299,9 +299,14 @@ impl CatchUp {
         self.pulls.contains_key(&link)
     }
 
+    /// Whether a pull from a store has reached the end of its list since the two were linked.
+    pub(crate) fn has_pulled_all_of(&self, store: StoreId) -> bool {
+        self.caught_up.contains_key(&store)
+    }
+
     /// Whether this store has pulled every change that the store on a link has announced.
     pub(crate) fn is_level_with(&self, link: LinkId, store: StoreId) -> bool {
-        self.caught_up.contains_key(&store) && !self.is_pulling(link)
+        self.has_pulled_all_of(store) && !self.is_pulling(link)
     }
 
     fn check_copy(&self, now: Duration, store: &mut Store) {
