@@ -31,6 +31,7 @@ impl Wire for u64 {
     fn write(&self, w: &mut Writer) {
         w.uint(*self);
     }
+    #[inline]
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
         r.uint()
     }
@@ -138,6 +139,7 @@ macro_rules! wire_struct {
                 w.array([$(stringify!($field)),*].len());
                 $($crate::codec::Wire::write(&self.$field, w);)*
             }
+            #[inline]
             fn read(r: &mut $crate::codec::Reader<'_>) -> Result<Self, $crate::codec::Malformed> {
                 r.array_of([$(stringify!($field)),*].len())?;
                 Ok(Self { $($field: $crate::codec::Wire::read(r)?),* })

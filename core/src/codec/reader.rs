@@ -80,26 +80,24 @@ impl<'a> Reader<'a> {
     /// Consumes the next item if it is this single byte, and returns whether it was.
     #[inline]
     pub(crate) fn eat(&mut self, item: u8) -> bool {
-        let is_next = self.rest.first() == Some(&item);
-        if is_next {
-            self.advance(1);
-        }
-        is_next
+        let next = self.rest.split_first().filter(|(first, _)| **first == item);
+        next.map(|(_, rest)| self.rest = rest).is_some()
     }
 
     /// Reads the next head's argument if the head has this major type (RFC 8949 §3.1) and an argument. This is the fast
     /// path: callers usually know the type, and most heads are one byte long.
     #[inline]
     fn number(&mut self, major: u8) -> Option<u64> {
-        let first = *self.rest.first()?;
+        let (first, rest) = self.rest.split_first()?;
         let number = first.wrapping_sub(major << 5);
         if number < 24 {
-            self.advance(1);
+            self.rest = rest;
             return Some(u64::from(number));
         }
         self.long_number(major)
     }
 
+    #[inline(never)] // Keeps the callers small enough to be inlined.
     fn long_number(&mut self, major: u8) -> Option<u64> {
         let is_it = self.rest.first().is_some_and(|first| first >> 5 == major);
         let (number, len) = Head::read_number(self.rest).filter(|_| is_it)?;
@@ -135,6 +133,11 @@ impl<'a> Reader<'a> {
         if len < 24 && len < self.rest.len() && self.eat(0x80 | len as u8) {
             return Ok(());
         }
+        self.unusual_array_of(len)
+    }
+
+    #[cold]
+    fn unusual_array_of(&mut self, len: usize) -> Result<(), Malformed> {
         if self.array()? == len { Ok(()) } else { Err(self.malformed("an array of a different length")) }
     }
 
@@ -222,9 +225,10 @@ impl<'a> Reader<'a> {
     /// Consumes `len` raw bytes.
     #[inline]
     fn take(&mut self, len: usize) -> Result<&'a [u8], Malformed> {
-        let bytes =
-            self.rest.get(..len).ok_or_else(|| self.malformed("as many bytes as the length declares"))?;
-        self.advance(len);
+        let Some((bytes, rest)) = self.rest.split_at_checked(len) else {
+            return Err(self.malformed("as many bytes as the length declares"));
+        };
+        self.rest = rest;
         Ok(bytes)
     }
 
