@@ -236,9 +236,9 @@ impl CatchUp {
         pull.more = more;
         let revisions =
             revisions.into_iter().filter(|_| cx.rules.catch_up_with_revisions()).chain(std::iter::repeat(0));
-        for (item, revision) in items.into_iter().zip(revisions) {
+        for (item, revision) in items.iter().zip(revisions) {
             if !records.knows(&item.register, revision) {
-                pull.wanted.insert(item.register, Wanted { bytes: item.bytes, revision });
+                pull.wanted.insert(item.register.clone(), Wanted { bytes: item.bytes, revision });
             }
         }
         pull.fetch(cx, link);

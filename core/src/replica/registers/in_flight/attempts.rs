@@ -290,7 +290,9 @@ impl Attempts {
         }
         if let Some(attempt) = self.running_mut(slot) {
             (attempt.stage, attempt.timer.since, attempt.retries.resent) = (stage, cx.now, Seats::default());
-            self.set_timer(slot, cx.after(timeout));
+            let at = cx.after(timeout);
+            let before = attempt.timer.due.replace(at);
+            self.index_timer(slot, before, at);
         }
     }
 
@@ -305,6 +307,10 @@ impl Attempts {
     pub(in super::super) fn set_timer(&mut self, slot: Slot, at: Duration) {
         let Some(attempt) = self.running_mut(slot) else { return };
         let before = attempt.timer.due.replace(at);
+        self.index_timer(slot, before, at);
+    }
+
+    fn index_timer(&mut self, slot: Slot, before: Option<Duration>, at: Duration) {
         if before != Some(at) {
             if let Some(before) = before {
                 self.timers.remove(&(before, slot));
@@ -436,18 +442,24 @@ impl Attempts {
     /// those requests have left. A busy key's attempt never ends, and would otherwise pin a record for each of them.
     ///
     /// A surplus of a quarter is tolerated, so that the searches cost each request the same in a queue of any length.
-    pub(in super::super) fn release_unused_ends(&mut self, records: &mut Records, slot: Slot) {
-        let Some(attempt) = self.by_slot.get_mut(&slot) else { return };
+    ///
+    /// Returns the attempt, if the key has one.
+    pub(in super::super) fn release_unused_ends(
+        &mut self,
+        records: &mut Records,
+        slot: Slot,
+    ) -> Option<&mut Attempt> {
+        let attempt = self.by_slot.get_mut(&slot)?;
         // The leases that it is ending need not be named by any entry that this seat has.
         if attempt.indexed.ends.is_empty() || matches!(attempt.stage, Stage::Ending) {
-            return;
+            return Some(attempt);
         }
         let held = records.get(slot).and_then(|record| record.held().entry());
         let requested = attempt.pending.iter().chain(&attempt.queued).filter_map(Pending::entry);
         let named = requested.chain(held).flat_map(|entry| &entry.leases);
         let count = named.clone().count();
         if attempt.indexed.ends.len() <= count + count / 4 {
-            return;
+            return Some(attempt);
         }
         let named: Set<Lease> = named.cloned().collect();
         attempt.indexed.ends.retain(|end| {
@@ -457,6 +469,7 @@ impl Attempts {
             }
             is_named
         });
+        Some(attempt)
     }
 
     /// Proposes the ends of these leases. The attempt waits until one of them is decided.

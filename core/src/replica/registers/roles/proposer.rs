@@ -52,9 +52,9 @@ enum Step {
 impl ProposerHandler<'_> {
     /// Advances a woken attempt: answers what can be answered, then takes the next step or ends the attempt.
     pub(crate) fn advance(&mut self, slot: Slot) {
-        self.attempts.release_unused_ends(self.records, slot);
         let term = self.attempts.term();
-        let Some((attempt, record)) = self.attempts.get_mut(slot).zip(self.records.get(slot)) else {
+        let attempt = self.attempts.release_unused_ends(self.records, slot);
+        let Some((attempt, record)) = attempt.zip(self.records.get(slot)) else {
             return self.records.close(slot);
         };
         answer_from_store(self.cx, self.records, record, attempt);

@@ -12,9 +12,9 @@ impl Records {
         self.count(slot, held_size);
     }
 
-    /// Call this when a record's entry has just been learned.
+    /// Call this when a system key's entry has just been learned.
     pub(super) fn count_learned(&mut self, slot: Slot) {
-        if let Some(record) = self.slots.get(slot).filter(|record| record.id.is_system()) {
+        if let Some(record) = self.slots.get(slot) {
             record
                 .held
                 .newest_learned()
@@ -55,5 +55,8 @@ impl Records {
 
 /// A row has two entries during a swap. Only one will stay, so the larger one counts.
 fn held_size(id: &KeyId, held: &Held) -> u32 {
-    row_size(id, held.newest_learned()).max(row_size(id, held.accepted().map(|(_, entry)| entry)))
+    match (held.newest_learned(), held.accepted().map(|(_, entry)| entry)) {
+        (entry, None) | (None, entry) => row_size(id, entry),
+        (learned, accepted) => row_size(id, learned).max(row_size(id, accepted)),
+    }
 }

@@ -12,7 +12,7 @@ use crate::types::Generation;
 impl Records {
     /// Must follow whatever makes a record active. A record that is no longer active may stay marked for a while.
     pub(super) fn mark_if_active(&mut self, slot: Slot) {
-        let is_active = self.get(slot).is_some_and(|record| record.is_pinned() || record.held.is_unlearned());
+        let is_active = self.get(slot).is_some_and(KeyRecord::is_active);
         self.active.set(slot, is_active);
     }
 
@@ -29,7 +29,7 @@ impl Records {
         } else if self.lags(record)
             && let Some(record) = self.opened_mut(slot)
         {
-            record.held = Held::Vacant(floor);
+            record.held = Held::vacant(floor);
         }
     }
 

@@ -58,8 +58,7 @@ impl Journal {
     /// Gives a change of a key's state the next number.
     pub(super) fn record_change(&mut self, records: &mut Records, slot: Slot) {
         self.last = self.last.saturating_add(1);
-        self.changed_keys += usize::from(records.change_of(slot) <= self.counted_after);
-        records.set_change(slot, self.last);
+        self.changed_keys += usize::from(records.set_change(slot, self.last) <= self.counted_after);
         records.changed.push(slot);
         self.mark(records, slot, Dirty::Lazy);
     }
@@ -162,7 +161,9 @@ impl Journal {
     /// covers it.
     pub(crate) fn learned_page(&self, settings: &Settings, records: &Records, after: u64) -> Message {
         let mut page = Page::new(settings);
-        let (mut items, mut ended, mut revisions) = (Vec::new(), Vec::new(), Vec::new());
+        let listed = self.last.saturating_sub(after).min(KEYS_PER_BATCH as u64) as usize;
+        let (mut items, mut revisions) = (Vec::with_capacity(listed), Vec::with_capacity(listed));
+        let mut ended = Vec::new();
         let (mut upto, mut more) = (after, false);
         for record in records.changed_after(after) {
             let generation = records.generation_of(record);

@@ -36,7 +36,7 @@ mod records;
 mod retiring;
 mod slab;
 
-use crate::codec::{Wire, Writer, encode, wire_struct};
+use crate::codec::{Writer, encode, wire_struct};
 use crate::paxos::{Acceptor, AcceptorState};
 use crate::replica::runtime::{Context, Event, Slot};
 use crate::rules::Rules;
@@ -129,9 +129,11 @@ impl Table {
             }
         }
         for slot in leased {
-            let leases = self.records.get(slot).map_or(&[][..], KeyRecord::leases);
-            let Some(ended) = leases.iter().find(|lease| self.records.has_ended(lease)) else { continue };
-            if self.has_expired_value(slot) && !self.leases.defer_if_above(ended, KEYS_PER_BATCH) {
+            let Some(record) = self.records.get(slot) else { continue };
+            let Some(ended) = record.leases().iter().find(|lease| self.records.has_ended(lease)) else {
+                continue;
+            };
+            if self.records.has_expired_value(record) && !self.leases.defer_if_above(ended, KEYS_PER_BATCH) {
                 self.journal.mark(&mut self.records, slot, Dirty::Lazy);
             }
         }
@@ -204,7 +206,9 @@ impl Table {
         generation: Generation,
         entry: Entry,
     ) -> bool {
-        if let Some(id) = self.records.id(slot).filter(|id| !self.permits(id, &entry)) {
+        let Some(id) = self.records.opened(slot).map(KeyRecord::id) else { return false };
+        let is_system = id.is_system();
+        if !self.permits(id, &entry) {
             tracing::warn!(register = ?id, "ignored a decision that is invalid for its key");
             return false;
         }
@@ -225,8 +229,10 @@ impl Table {
         if !record.held.change(|acceptor| acceptor.learn(cx.rules, generation, entry)) {
             return false;
         }
-        self.records.count_learned(slot);
-        match self.records.lease_of_end(slot) {
+        if is_system {
+            self.records.count_learned(slot);
+        }
+        match is_system.then(|| self.records.lease_of_end(slot)).flatten() {
             Some(lease) => self.record_end(slot, &lease),
             None => self.journal.record_change(&mut self.records, slot),
         }
@@ -324,21 +330,16 @@ impl Table {
         let slot = self.records.open(page);
         if let Some(record) = self.records.opened_mut(slot) {
             let entry = Entry { value: ended, ..Entry::of_end() };
-            record.held = Held::Learned { generation: Generation(0), entry };
+            record.held = Held::once(entry);
         }
         self.records.recount(slot);
         self.journal.record_change(&mut self.records, slot);
     }
 
-    fn has_expired_value(&self, slot: Slot) -> bool {
-        let entry = self.records.get(slot).and_then(|record| record.held.newest_learned());
-        entry.is_some_and(|entry| self.records.is_expired(entry))
-    }
-
     /// Drops a key's state, and leaves the key vacant in `generation`.
     fn vacate(&mut self, slot: Slot, generation: Generation) {
         let Some(record) = self.records.opened_mut(slot) else { return };
-        let before = std::mem::replace(&mut record.held, Held::Vacant(generation));
+        let before = std::mem::replace(&mut record.held, Held::vacant(generation));
         self.dropped.record_held(&record.id, &before);
         self.reindex_leases(slot, before.entry().map_or(&[], |entry| &entry.leases));
     }
@@ -381,7 +382,7 @@ impl Table {
         self.records.move_to_floor(slot);
         self.records.set_change(slot, 0);
         if !is_below_floor && let Some(record) = self.records.opened_mut(slot) {
-            record.held = Held::Nothing;
+            record.held = Held::default();
         }
         self.records.close(slot);
     }
@@ -392,11 +393,13 @@ impl Table {
         writes.puts.reserve(dirty.len());
         let (floor, mut has_discarded) = (self.records.floor, false);
         for slot in dirty {
-            if let Some(record) = self.records.get(slot).filter(|_| self.has_expired_value(slot)) {
+            if let Some(record) =
+                self.records.get(slot).filter(|record| self.records.has_expired_value(record))
+            {
                 self.vacate(slot, self.records.next_generation(&record.id, record.held.generation()));
             }
-            self.records.mark_if_active(slot);
             let Some(record) = self.records.opened_mut(slot) else { continue };
+            let is_active = record.is_active();
             debug_assert_ne!(record.dirty, Dirty::Clean, "a record is listed once for each batch");
             record.dirty = Dirty::Clean;
             let is_discarded = record.last_change() == 0
@@ -410,6 +413,7 @@ impl Table {
             } else if rules.persist_ends() || !is_page(&record.id) {
                 writes.puts.push(encode_row(record));
             }
+            self.records.active.set(slot, is_active);
         }
         self.dropped.is_recording |= !self.leases.has_deferred();
         if has_discarded {
@@ -419,7 +423,7 @@ impl Table {
 }
 
 /// Encodes a record as a [`Row`], into a buffer that rarely has to grow.
-fn encode_row(record: &mut KeyRecord) -> Record {
+fn encode_row(record: &KeyRecord) -> Record {
     // A mutable key's row can have two entries, each with a stamp and a latch.
     let size = |entry: &Entry| match entry.stamp() {
         Some(_) => 2 * (entry.value.cbor().len() + 64),
@@ -427,7 +431,7 @@ fn encode_row(record: &mut KeyRecord) -> Record {
     };
     let mut row = Writer::with_room(record.held.entry().map_or(0, size) + 64);
     row.array(2);
-    record.held.change(|acceptor| acceptor.write(&mut row)); // Unlike `to_acceptor`, this clones no entry.
+    record.held.write(&mut row);
     row.uint(record.last_change());
     Record { key: encode(&record.id), value: row.finish() }
 }

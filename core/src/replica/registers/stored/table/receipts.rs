@@ -138,7 +138,7 @@ impl Table {
         let Some(slot) = self.records.find(row) else { return };
         let floor = self.records.floor_of(row);
         if let Some(record) = self.records.opened_mut(slot) {
-            record.held = Held::Vacant(floor);
+            record.held = Held::vacant(floor);
         }
         self.records.set_change(slot, 0);
         self.records.recount(slot);

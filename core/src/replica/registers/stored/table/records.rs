@@ -93,12 +93,18 @@ impl KeyRecord {
         self.pins > 0
     }
 
+    /// Whether it has a vote or a pin.
+    pub(super) fn is_active(&self) -> bool {
+        self.is_pinned() || self.held.is_unlearned()
+    }
+
     /// Whether this is the end register of a lease that has ended. The lease's bit holds the same information.
     pub(super) fn is_end_learned(&self) -> bool {
-        self.held.newest_learned().is_some() && self.id.is_in(ENDS)
+        self.id.is_in(ENDS) && self.held.newest_learned().is_some()
     }
 
     /// The leases of the accepted or learned entry.
+    #[inline]
     pub(super) fn leases(&self) -> &[Lease] {
         self.held.entry().map_or(&[], |entry| &entry.leases)
     }
@@ -178,18 +184,19 @@ impl Records {
         all.last().map_or(0, |(number, _)| *number)
     }
 
-    pub(super) fn change_of(&self, slot: Slot) -> u64 {
+    fn change_of(&self, slot: Slot) -> u64 {
         self.get(slot).map_or(0, |record| record.change)
     }
 
-    /// Moves a key to the end of the list of changes. Number 0 takes it off the list.
-    pub(super) fn set_change(&mut self, slot: Slot, number: u64) {
-        let Some(record) = self.opened_mut(slot) else { return };
+    /// Moves a key to the end of the list of changes. Number 0 takes it off the list. Returns its previous number.
+    pub(super) fn set_change(&mut self, slot: Slot, number: u64) -> u64 {
+        let Some(record) = self.opened_mut(slot) else { return 0 };
         let before = std::mem::replace(&mut record.change, number);
         self.changes.remove(before, slot);
         if number > 0 {
             self.changes.push(number, slot);
         }
+        before
     }
 
     /// The records whose last change is after `number`, in the order of these changes.
@@ -241,12 +248,9 @@ impl Records {
     /// The acceptor's state for a key that has no record.
     fn implicit_state(&self, id: &KeyId) -> Held {
         if Lease::of_end(id).is_some_and(|lease| self.has_ended(&lease)) {
-            return Held::Learned { generation: Generation(0), entry: Entry::of_end() };
+            return Held::once(Entry::of_end());
         }
-        match self.floor_of(id) {
-            Generation(0) => Held::Nothing,
-            floor => Held::Vacant(floor),
-        }
+        Held::vacant(self.floor_of(id))
     }
 
     fn add(&mut self, id: &KeyId, hash: u32) -> Slot {
@@ -456,6 +460,11 @@ impl Records {
     /// Whether one of an entry's leases is known to have ended.
     pub(crate) fn is_expired(&self, entry: &Entry) -> bool {
         entry.leases.iter().any(|lease| self.has_ended(lease))
+    }
+
+    /// Whether a record's learned entry has a lease that is known to have ended.
+    pub(super) fn has_expired_value(&self, record: &KeyRecord) -> bool {
+        record.held.newest_learned().is_some_and(|entry| self.is_expired(entry))
     }
 
     /// Whether the acceptor flags a lease in its replies: it has learned or only accepted the lease's end.
