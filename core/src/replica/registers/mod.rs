@@ -173,6 +173,7 @@ impl Registers {
     /// Takes the next step of work that is too large for one batch. Call this when a batch is durable.
     pub(crate) fn continue_work(&mut self, cx: &mut Context) {
         self.table.continue_ends(cx);
+        self.table.dropped.expire(cx);
         if self.sweep.is_deleting() {
             self.table.journal.write_soon(cx.now);
         }

@@ -4,13 +4,15 @@
 //! and a store that lacks a generation in it says nothing.
 // See `docs/internals/protocol.md#inquiries`.
 
-use std::collections::VecDeque;
+use std::hash::{Hash, Hasher};
+use std::time::Duration;
 
 use super::held::Held;
+use crate::replica::runtime::Context;
 use crate::rules::Rules;
 use crate::types::{Ballot, Generation, KeyId};
 
-/// How many generations are kept. An inquiry follows within seconds of the end.
+/// The most generations of one period. A period otherwise lasts as long as receipts are kept.
 const LIMIT: usize = 4_096;
 
 /// A generation whose entry this store had learned, and which it has left.
@@ -23,10 +25,12 @@ pub(crate) struct Left {
 }
 
 /// See the [module](self).
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Default)]
 pub(crate) struct DroppedVotes {
-    /// Oldest first.
-    left: VecDeque<Left>,
+    /// Of the current period, and of the one before.
+    recent: Vec<Left>,
+    earlier: Vec<Left>,
+    period_ends: Duration,
     /// False while the store may hold entries that ended before it began to vote in its epoch. The stores that it has
     /// replaced may have dropped votes for those.
     pub(super) is_recording: bool,
@@ -35,12 +39,17 @@ pub(crate) struct DroppedVotes {
 impl DroppedVotes {
     pub(super) fn record(&mut self, id: &KeyId, generation: Generation, vote: Option<Ballot>) {
         if self.is_recording && !id.is_system() {
-            if self.left.len() == LIMIT {
-                self.left.pop_front();
+            if self.recent.len() == LIMIT {
+                self.earlier = std::mem::take(&mut self.recent);
             }
-            // At once, so that a seat's memory does not creep up for days.
-            self.left.reserve_exact(LIMIT - self.left.len());
-            self.left.push_back(Left { id: id.clone(), generation, vote });
+            self.recent.push(Left { id: id.clone(), generation, vote });
+        }
+    }
+
+    pub(crate) fn expire(&mut self, cx: &Context) {
+        if cx.now >= self.period_ends {
+            self.earlier = std::mem::take(&mut self.recent);
+            self.period_ends = cx.after(cx.settings.keep_names_for);
         }
     }
 
@@ -59,6 +68,13 @@ impl DroppedVotes {
     }
 
     pub(crate) fn find(&self, id: &KeyId, generation: Generation) -> Option<&Left> {
-        self.left.iter().rev().find(|left| left.generation == generation && left.id == *id)
+        self.recent.iter().chain(&self.earlier).find(|left| left.generation == generation && left.id == *id)
+    }
+}
+
+impl Hash for DroppedVotes {
+    /// For the model checker, in which no period ends.
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.recent, &self.earlier, self.is_recording).hash(hasher);
     }
 }
