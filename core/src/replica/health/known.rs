@@ -1,7 +1,6 @@
 //! What a seat knows of each store's quota.
 
-use super::findings::settings;
-use crate::types::{Limits, Release};
+use crate::types::Limits;
 use crate::wire::Claim;
 
 /// What a seat knows of the quota of one opening of a store.
@@ -28,11 +27,6 @@ impl Quotas {
     /// The index of a store's entry.
     pub(super) fn position(&self, claim: Option<Claim>) -> Option<usize> {
         self.0.iter().position(|known| Some(known.claim) == claim)
-    }
-
-    /// The release that a store has announced in this opening.
-    pub(crate) fn release_of(&self, claim: Claim) -> Option<Release> {
-        self.0[self.position(Some(claim))?].limits.as_ref().map(settings::release)
     }
 
     /// What a store has room for now, in bytes.

@@ -19,6 +19,13 @@ use crate::wire::{Claim, Message, Quota};
 /// Quotas are announced when they change, and again after this many heartbeats in case that was lost.
 const REPEAT: u64 = 8;
 
+impl Quotas {
+    /// The release that a store has announced in this opening.
+    pub(crate) fn release_of(&self, claim: Claim) -> Option<Release> {
+        self.0[self.position(Some(claim))?].limits.as_ref().map(settings::release)
+    }
+}
+
 /// See the [module](self).
 pub(crate) struct QuotaHandler<'a> {
     pub(crate) cx: &'a mut Context,

@@ -66,6 +66,17 @@ fn cut_off_third_seat(world: &World) {
     }
 }
 
+/// The observer has overwritten all keys, and its seat has just been cut off from the others.
+fn observer_beside_a_cut() -> (World, [Cluster; 4]) {
+    let (mut world, nodes) = regions();
+    for value in 0..2 {
+        world.run(set_all(&nodes[3], value)).unwrap();
+    }
+    world.pass(SECOND);
+    cut_off_third_seat(&world);
+    (world, nodes)
+}
+
 #[test]
 fn a_set_or_an_update_takes_one_round_trip() {
     assert_eq!(round_trips(|node, key| node.set(&key, &1)), [1, 1]);
@@ -93,24 +104,14 @@ fn a_set_outlasts_a_partition_in_which_its_key_was_erased() {
 
 #[test]
 fn an_observers_set_leaves_a_seat_that_has_missed_an_erase() {
-    let (mut world, [first, _second, _third, observer]) = regions();
-    for value in 0..2 {
-        world.run(set_all(&observer, value)).unwrap();
-    }
-    world.pass(SECOND);
-    cut_off_third_seat(&world);
+    let (mut world, [first, _second, _third, observer]) = observer_beside_a_cut();
     erase_all(&mut world, &first);
     assert!(world.run(set_all(&observer, 2)).unwrap().iter().all(|chosen| chosen.revision() == Some(0)));
 }
 
 #[test]
 fn a_set_beside_its_seat_outlasts_their_partition() {
-    let (mut world, [first, _second, _third, observer]) = regions();
-    for value in 0..2 {
-        world.run(set_all(&observer, value)).unwrap();
-    }
-    world.pass(SECOND);
-    cut_off_third_seat(&world);
+    let (mut world, [first, _second, _third, observer]) = observer_beside_a_cut();
     for other in ["seat 1", "seat 2"] {
         world.network.cut("observer", other);
         world.network.cut(other, "observer");

@@ -4,8 +4,7 @@ use super::Op::{End, Get, Put, Retry, Swap};
 use super::Rule::*;
 use super::properties::*;
 use super::store::Version;
-use super::world::FIRST;
-use super::{Bounds, Call, Id, Op, Roster};
+use super::{Bounds, Call, FIRST, Id, Op, Roster};
 
 /// A call at a seat. `Retry` and `End` name another call by its position in the list.
 const fn at(seat: Id, op: Op) -> Call {

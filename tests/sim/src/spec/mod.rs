@@ -50,6 +50,9 @@ use world::{Step, World};
 /// The number of a store, or of a call. A call's number is also its request ID, and the lease of its entry.
 pub(crate) type Id = u8;
 
+/// The request ID and the lease of the entry that a key may have at the start.
+const FIRST: Id = 7;
+
 /// The limits of one exhaustive search.
 pub struct Bounds {
     /// Its subject.

@@ -4,8 +4,7 @@ use super::inquiry::{Inquiry, Sent};
 use super::read::{ReadReply, is_recent, was_vacant};
 use super::set::Set;
 use super::store::{Ballot, Entry, Store, Version, Vote, adopt};
-use super::world::FIRST;
-use super::{Id, Op, Outcome, Rule, Spec};
+use super::{FIRST, Id, Op, Outcome, Rule, Spec};
 
 /// What has happened, whether or not any store knows it. Only the properties depend on the fields after `round`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

@@ -4,10 +4,7 @@ use super::inquiry::Left;
 use super::request::{History, Request};
 use super::set::Set;
 use super::store::{Ballot, Entry, Mode, Store, Version};
-use super::{Call, Id, Rule, Spec};
-
-/// The request ID and the lease of the entry that a key may have at the start.
-pub(super) const FIRST: Id = 7;
+use super::{Call, FIRST, Id, Rule, Spec};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct World {
