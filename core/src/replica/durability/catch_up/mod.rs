@@ -236,9 +236,9 @@ impl CatchUp {
         pull.more = more;
         let revisions =
             revisions.into_iter().filter(|_| cx.rules.catch_up_with_revisions()).chain(std::iter::repeat(0));
-        for (item, revision) in items.into_iter().zip(revisions) {
+        for (item, revision) in items.iter().zip(revisions) {
             if !records.knows(&item.register, revision) && !has_expired(records, &item.register) {
-                pull.wanted.insert(item.register, Wanted { bytes: item.bytes, revision });
+                pull.wanted.insert(item.register.clone(), Wanted { bytes: item.bytes, revision });
             }
         }
         pull.fetch(cx, link);
@@ -299,9 +299,14 @@ impl CatchUp {
         self.pulls.contains_key(&link)
     }
 
+    /// Whether a pull from a store has reached the end of its list since the two were linked.
+    pub(crate) fn has_pulled_all_of(&self, store: StoreId) -> bool {
+        self.caught_up.contains_key(&store)
+    }
+
     /// Whether this store has pulled every change that the store on a link has announced.
     pub(crate) fn is_level_with(&self, link: LinkId, store: StoreId) -> bool {
-        self.caught_up.contains_key(&store) && !self.is_pulling(link)
+        self.has_pulled_all_of(store) && !self.is_pulling(link)
     }
 
     fn check_copy(&self, now: Duration, store: &mut Store) {

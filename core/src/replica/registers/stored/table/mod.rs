@@ -22,6 +22,7 @@ mod additions;
 mod changes;
 mod counting;
 mod cut;
+mod dropped;
 mod floor;
 mod groups;
 mod held;
@@ -35,7 +36,7 @@ mod records;
 mod retiring;
 mod slab;
 
-use crate::codec::{Wire, Writer, encode, wire_struct};
+use crate::codec::{Writer, encode, wire_struct};
 use crate::paxos::{Acceptor, AcceptorState};
 use crate::replica::runtime::{Context, Event, Slot};
 use crate::rules::Rules;
@@ -47,6 +48,7 @@ use crate::types::{
 };
 
 pub(crate) use cut::Cut;
+use dropped::DroppedVotes;
 use held::Held;
 pub(crate) use journal::{Journal, KEYS_PER_BATCH, PER_ROW};
 use leases::Leases;
@@ -84,6 +86,7 @@ pub(crate) struct Table {
     pub(crate) records: Records,
     pub(crate) journal: Journal,
     pub(crate) leases: Leases,
+    pub(crate) dropped: DroppedVotes,
     /// The pages of ended leases that the next compaction can retire.
     pub(crate) spent: Vec<KeyId>,
 }
@@ -95,6 +98,7 @@ impl Table {
             records: Records::new(seats),
             journal: Journal::default(),
             leases: Leases::default(),
+            dropped: DroppedVotes::default(),
             spent: Vec::new(),
         }
     }
@@ -125,9 +129,11 @@ impl Table {
             }
         }
         for slot in leased {
-            let leases = self.records.get(slot).map_or(&[][..], KeyRecord::leases);
-            let Some(ended) = leases.iter().find(|lease| self.records.has_ended(lease)) else { continue };
-            if self.has_expired_value(slot) && !self.leases.defer_if_above(ended, KEYS_PER_BATCH) {
+            let Some(record) = self.records.get(slot) else { continue };
+            let Some(ended) = record.leases().iter().find(|lease| self.records.has_ended(lease)) else {
+                continue;
+            };
+            if self.records.has_expired_value(record) && !self.leases.defer_if_above(ended, KEYS_PER_BATCH) {
                 self.journal.mark(&mut self.records, slot, Dirty::Lazy);
             }
         }
@@ -168,6 +174,9 @@ impl Table {
                 "a promise never falls"
             );
         } else {
+            if before.is_learned {
+                self.dropped.record(&record.id, before.generation, before.voted);
+            }
             // Other seats have to learn that the earlier generation is over.
             self.journal.record_change(&mut self.records, slot);
         }
@@ -197,7 +206,9 @@ impl Table {
         generation: Generation,
         entry: Entry,
     ) -> bool {
-        if let Some(id) = self.records.id(slot).filter(|id| !self.permits(id, &entry)) {
+        let Some(id) = self.records.opened(slot).map(KeyRecord::id) else { return false };
+        let is_system = id.is_system();
+        if !self.permits(id, &entry) {
             tracing::warn!(register = ?id, "ignored a decision that is invalid for its key");
             return false;
         }
@@ -212,11 +223,16 @@ impl Table {
             id: record.id.clone(),
             version: entry.version_in(generation),
         });
+        if generation > record.held.generation() {
+            self.dropped.record_held(&record.id, &record.held);
+        }
         if !record.held.change(|acceptor| acceptor.learn(cx.rules, generation, entry)) {
             return false;
         }
-        self.records.count_learned(slot);
-        match self.records.lease_of_end(slot) {
+        if is_system {
+            self.records.count_learned(slot);
+        }
+        match is_system.then(|| self.records.lease_of_end(slot)).flatten() {
             Some(lease) => self.record_end(slot, &lease),
             None => self.journal.record_change(&mut self.records, slot),
         }
@@ -314,21 +330,17 @@ impl Table {
         let slot = self.records.open(page);
         if let Some(record) = self.records.opened_mut(slot) {
             let entry = Entry { value: ended, ..Entry::of_end() };
-            record.held = Held::Learned { generation: Generation(0), entry };
+            record.held = Held::once(entry);
         }
         self.records.recount(slot);
         self.journal.record_change(&mut self.records, slot);
     }
 
-    fn has_expired_value(&self, slot: Slot) -> bool {
-        let entry = self.records.get(slot).and_then(|record| record.held.newest_learned());
-        entry.is_some_and(|entry| self.records.is_expired(entry))
-    }
-
     /// Drops a key's state, and leaves the key vacant in `generation`.
     fn vacate(&mut self, slot: Slot, generation: Generation) {
         let Some(record) = self.records.opened_mut(slot) else { return };
-        let before = std::mem::replace(&mut record.held, Held::Vacant(generation));
+        let before = std::mem::replace(&mut record.held, Held::vacant(generation));
+        self.dropped.record_held(&record.id, &before);
         self.reindex_leases(slot, before.entry().map_or(&[], |entry| &entry.leases));
     }
 
@@ -370,7 +382,7 @@ impl Table {
         self.records.move_to_floor(slot);
         self.records.set_change(slot, 0);
         if !is_below_floor && let Some(record) = self.records.opened_mut(slot) {
-            record.held = Held::Nothing;
+            record.held = Held::default();
         }
         self.records.close(slot);
     }
@@ -381,11 +393,13 @@ impl Table {
         writes.puts.reserve(dirty.len());
         let (floor, mut has_discarded) = (self.records.floor, false);
         for slot in dirty {
-            if let Some(record) = self.records.get(slot).filter(|_| self.has_expired_value(slot)) {
+            if let Some(record) =
+                self.records.get(slot).filter(|record| self.records.has_expired_value(record))
+            {
                 self.vacate(slot, self.records.next_generation(&record.id, record.held.generation()));
             }
-            self.records.mark_if_active(slot);
             let Some(record) = self.records.opened_mut(slot) else { continue };
+            let is_active = record.is_active();
             debug_assert_ne!(record.dirty, Dirty::Clean, "a record is listed once for each batch");
             record.dirty = Dirty::Clean;
             let is_discarded = record.last_change() == 0
@@ -399,7 +413,9 @@ impl Table {
             } else if rules.persist_ends() || !is_page(&record.id) {
                 writes.puts.push(encode_row(record));
             }
+            self.records.active.set(slot, is_active);
         }
+        self.dropped.is_recording |= !self.leases.has_deferred();
         if has_discarded {
             writes.puts.push(Record { key: last_change_key(), value: encode(&self.journal.last_change()) });
         }
@@ -407,7 +423,7 @@ impl Table {
 }
 
 /// Encodes a record as a [`Row`], into a buffer that rarely has to grow.
-fn encode_row(record: &mut KeyRecord) -> Record {
+fn encode_row(record: &KeyRecord) -> Record {
     // A mutable key's row can have two entries, each with a stamp and a latch.
     let size = |entry: &Entry| match entry.stamp() {
         Some(_) => 2 * (entry.value.cbor().len() + 64),
@@ -415,7 +431,7 @@ fn encode_row(record: &mut KeyRecord) -> Record {
     };
     let mut row = Writer::with_room(record.held.entry().map_or(0, size) + 64);
     row.array(2);
-    record.held.change(|acceptor| acceptor.write(&mut row)); // Unlike `to_acceptor`, this clones no entry.
+    record.held.write(&mut row);
     row.uint(record.last_change());
     Record { key: encode(&record.id), value: row.finish() }
 }
