@@ -17,6 +17,7 @@ const REFUSALS = ["InvalidArgument", "TooLarge"];
 export class Guess {
   /** @type {Read | undefined} Until it has been used. */
   #ask;
+  /** @type {Read} */
   #read;
   /** @type {Found | undefined} Until its swap is over. */
   #found;
