@@ -98,10 +98,14 @@ impl Replica {
         if let Op::Combine {} = request.op {
             return client::respond(&mut self.cx.outbox, request.origin, Signal::MayCombine.into());
         }
-        if let Op::Guess { id } = &request.op {
-            let outcome = match self.may_guess() {
-                true => client::peek(self.registers.records(), id),
-                false => Outcome::Absent { generation: Generation(0) },
+        if let Op::Guess { id } = request.op {
+            let outcome = match (client::peek(self.registers.records(), &id), request.origin) {
+                (known, _) if self.may_guess() => known,
+                // After a refusal, an observer would need another trip to read the key.
+                (Outcome::Value { .. }, Origin::Observer(..)) => {
+                    return self.handle_request(Request { op: Op::Get { id }, ..request });
+                }
+                _ => Outcome::Absent { generation: Generation(0) },
             };
             return client::respond(&mut self.cx.outbox, request.origin, outcome);
         }

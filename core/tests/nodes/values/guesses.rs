@@ -28,6 +28,17 @@ fn regions() -> (World, [Cluster; 4]) {
     (world, nodes)
 }
 
+/// The whole round trips of a call that follows a pause.
+fn time_of<T>(world: &mut World, call: impl IntoFuture<Output = Result<T, Error>> + 'static) -> u64 {
+    world.pass(2 * SECOND);
+    let timer = world.timer.clone();
+    world.run(async move {
+        let start = timer.micros();
+        call.await.unwrap();
+        (timer.micros() - start) / ROUND_TRIP.as_micros() as u64
+    })
+}
+
 /// The most round trips of a key's third write, at a seat and at an observer.
 fn round_trips<F>(write: impl Fn(&Cluster, u8) -> F) -> [u64; 2]
 where
@@ -36,16 +47,8 @@ where
     [0, 3].map(|client| {
         let ((mut world, nodes), mut most) = (regions(), 0);
         for key in KEYS {
-            let times = [(); 3].map(|()| {
-                world.pass(2 * SECOND);
-                let (timer, write) = (world.timer.clone(), write(&nodes[client], key));
-                world.run(async move {
-                    let start = timer.micros();
-                    write.await.unwrap();
-                    timer.micros() - start
-                })
-            });
-            most = most.max(times[2] / ROUND_TRIP.as_micros() as u64);
+            let times = [(); 3].map(|()| time_of(&mut world, write(&nodes[client], key)));
+            most = most.max(times[2]);
         }
         most
     })
@@ -86,6 +89,22 @@ fn a_set_or_an_update_takes_one_round_trip() {
 #[test]
 fn a_set_that_renews_a_ttl_takes_two_round_trips() {
     assert_eq!(round_trips(|node, key| node.set(&key, &1).ttl(TTL)), [2, 2]);
+}
+
+#[test]
+fn while_a_seat_is_down_a_guess_costs_a_distant_observer_nothing() {
+    let mut world = World::with_delay(ROUND_TRIP / 2);
+    let [_first, _second, third, observer] = [world.seat(1), world.seat(2), world.seat(3), world.observer()];
+    world.pass(8 * SECOND);
+    world.run(async move { third.leave().await });
+    world.pass(8 * SECOND);
+    for key in KEYS {
+        let set = [(); 3].map(|()| time_of(&mut world, observer.set(&key, &1)))[2];
+        let version = world.run(observer.get(&key)).unwrap().unwrap().version();
+        let get = time_of(&mut world, observer.get(&key));
+        let swap = time_of(&mut world, observer.swap(&key, version, &2));
+        assert_eq!(set, get + swap, "key {key}");
+    }
 }
 
 #[test]
