@@ -226,7 +226,10 @@ export interface Client extends Disposes {
   update<T>(
     key: Key,
     change: (old: T | undefined) => T | PromiseLike<T>,
-    options?: Omit<EntryOptions, "erasable" | "mutable"> & SlidingOptions,
+    options?: Omit<EntryOptions, "erasable" | "mutable"> & SlidingOptions & {
+      /** Starts from the node's own entry, which saves a round trip but can be outdated. Needs nodes of 0.1.2. */
+      guess?: boolean;
+    },
   ): Promise<Revised<T>>;
   /** The value of a key, if it has one. With `wait`, waits for it for so long. */
   get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;

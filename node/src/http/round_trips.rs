@@ -16,19 +16,28 @@ use crate::testing::TestCluster;
 const ROUND_TRIP: Duration = Duration::from_millis(50);
 const KEYS: u32 = 8;
 
-/// The mean round trips of a put, a swap and a get.
-async fn measure(node: Cluster, prefix: &str) -> [f64; 3] {
+/// The mean round trips of a put, a swap, a get, a set, a guess and a swap from that guess.
+async fn measure(node: Cluster, prefix: &str) -> [f64; 6] {
     let budget = Budget::new(1_024, &Settings::default(), Uses { http: true, libp2p: false }).http;
     let routes =
         TowerToHyperService::new(super::routes(node, None, 1_024, Vec::new(), budget, Tls::default()));
-    let mut totals = [Duration::ZERO; 3];
+    let mut totals = [Duration::ZERO; 6];
     for key in 0..KEYS {
         let mut tag = None;
-        let steps = [("PUT", "?mutable", "1"), ("PUT", "", "2"), ("GET", "", "")];
+        let steps = [
+            ("PUT", "?mutable", "1"),
+            ("PUT", "", "2"),
+            ("GET", "", ""),
+            ("PUT", "?set", "3"),
+            ("GET", "?guess", ""),
+            ("PUT", "", "4"),
+        ];
         for (total, (method, query, body)) in totals.iter_mut().zip(steps) {
+            // A node remembers the version of a key that it has only just written.
+            sleep(Duration::from_secs(2)).await;
             let request = Request::builder().method(method).uri(format!("/v1/kv/{prefix}-{key}{query}"));
             let mut request = request.header(header::HOST, "localhost").body(Body::from(body)).unwrap();
-            request.headers_mut().extend(tag.map(|tag| (header::IF_MATCH, tag)));
+            request.headers_mut().extend(tag.filter(|_| query.is_empty()).map(|tag| (header::IF_MATCH, tag)));
             let started = Instant::now();
             let response = routes.call(request).await.unwrap();
             *total += started.elapsed();
@@ -54,8 +63,9 @@ async fn every_region_is_fast_before_and_after_a_compaction() {
         assert_eq!(cluster.node(1).put("new", &0).await.unwrap().generation().0 > 0, is_compacted);
         for seat in 1..=seats {
             let means = measure(cluster.node(seat), &seat.to_string()).await;
+            let [put, swap, get, set, guess, second_swap] = means;
             assert!(
-                means.iter().all(|mean| (1.0..=limit).contains(mean)),
+                [put, swap, get, set, guess + second_swap].iter().all(|mean| (1.0..=limit).contains(mean)),
                 "seat {seat} of {seats}: {means:.2?}"
             );
         }

@@ -1,5 +1,6 @@
 // Reads and writes of keys in "paxoskv/http".
 
+import { Guess } from "../common/guess.js";
 import { sleep } from "../common/sleep.js";
 import { KEEPALIVE, keepingTurn } from "../common/slow_update.js";
 import { MIXED_TTL, mixesTtl, queuesOf, updateInTurn } from "../common/update.js";
@@ -59,8 +60,8 @@ function steps(options, detail) {
  * @param {Options} options
  */
 export async function get(nodes, key, options) {
-  const { bucket, local, wait = 0, signal } = options;
-  const request = { method: "GET", path: pathOf(nodes, key), parameters: { bucket, local }, signal };
+  const { bucket, local, guess, wait = 0, signal } = options;
+  const request = { method: "GET", path: pathOf(nodes, key), parameters: { bucket, local, guess }, signal };
   // With a duration as `wait`, the timeout applies only to the first read.
   const next = steps(wait === Infinity ? options : {}, "the key got no value in time");
   let found = await call(nodes, request, options).catch(ignoreAbsent);
@@ -188,6 +189,13 @@ export async function update(nodes, key, change, options) {
   let cluster;
   /** @type {Lane | undefined} Nodes give turns to lanes, so all attempts use the same. */
   let lane;
+  const read = async (guess = false) => {
+    const found = await get(nodes, key, { ...next(), guess });
+    cluster = nodes.identity.id;
+    return found;
+  };
+  const guess = new Guess(read);
+  let tries = 0;
   /** @type {import("../common/update.js").Steps} */
   const writes = {
     async get(turn) {
@@ -197,19 +205,19 @@ export async function update(nodes, key, change, options) {
         const pause = sleep(Math.min(next().timeout ?? Infinity, PATIENCE), started.signal).catch(() => {});
         await unlessAborted(pause, options.signal);
       }
-      const found = await get(nodes, key, next());
-      cluster = nodes.identity.id;
-      return found;
+      return tries++ === 0 && options.guess ? guess.from(await read(true)) : read();
     },
     put: (value) => put(nodes, key, value, { ...next(), mutable: true }),
     swap(version, value) {
       lane ??= takeLane();
-      return swap(nodes, key, version, value, { ...next(), cluster, lane, cannotWin: version.revision === KEEPALIVE });
+      const cannotWin = version.revision === KEEPALIVE;
+      return guess.swap(value, () => swap(nodes, key, version, value, { ...next(), cluster, lane, cannotWin }));
     },
   };
   try {
     const name = `${pathOf(nodes, key)} ${options.bucket ?? ""}`;
-    return await updateInTurn(queuesOf(nodes), name, ...keepingTurn(change, writes), UpdateError);
+    const compute = (/** @type {unknown} */ old) => guess.apply(change, old);
+    return await updateInTurn(queuesOf(nodes), name, ...keepingTurn(compute, writes), UpdateError);
   } finally {
     // The gap tells seats that the time until the lane's next swap is no computation.
     if (lane) returnLane({ ...lane, swaps: lane.swaps + 1 });

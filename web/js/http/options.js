@@ -13,7 +13,7 @@ import { HttpError, invalid } from "./request.js";
  *   Record<"timeout" | "defaultTimeout" | "wait" | "ttl" | "expiresIn" | "from" | "limit", number> &
  *   Record<"until", number | Date> &
  *   Record<"erasable" | "mutable" | "ifAvailable" | "steal" | "typed" | "throwOnLeave", boolean> &
- *   Record<"consistent" | "local" | "strict" | "changeTtl", boolean> &
+ *   Record<"consistent" | "local" | "strict" | "changeTtl" | "guess", boolean> &
  *   Record<"bucket" | "boundToBucket" | "by" | "pass", string> &
  *   Record<"session" | "boundTo" | "ifVersion", unknown> &
  *   { mode: "exclusive" | "shared", signal: AbortSignal, onQuorum: (hasQuorum: boolean) => void, onReset: () => void }
@@ -37,7 +37,7 @@ const OPTIONS = {
   set: `${SLIDING} ${WRITE}`,
   get: `wait local ${KEY}`,
   swap: `${SLIDING} ${KEY}`,
-  update: `${SLIDING} ${LEASES} ${KEY}`,
+  update: `${SLIDING} ${LEASES} ${KEY} guess`,
   erase: `ifVersion ${KEY}`,
   erasePrefix: KEY,
   expiry: KEY,
@@ -134,6 +134,7 @@ const KINDS = {
   mutable: FLAG,
   changeTtl: FLAG,
   local: FLAG,
+  guess: FLAG,
   consistent: FLAG,
   ifAvailable: FLAG,
   steal: FLAG,

@@ -3,11 +3,11 @@
 import { clock } from "../common/clock.js";
 import { encode } from "../common/encode.js";
 import { PaxosError, invalid } from "../common/errors.js";
+import { Guess } from "../common/guess.js";
 import { keepingTurn } from "../common/slow_update.js";
 import { queuesOf, updateInTurn } from "../common/update.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 import { timed } from "./calls.js";
-import { Guess } from "./guess.js";
 
 /** @typedef {import("./tab.js").Tab} Tab */
 /** @typedef {{ bucket: string, timeout: number, signal?: AbortSignal, ttl?: number, changeTtl?: boolean }} Options */
@@ -47,12 +47,13 @@ export async function update(tab, key, change, create, { bucket, timeout, signal
     clock.within(left(), error, (/** @type {AbortSignal} */ late) => unlessLeaving(tab, work(), signal, late));
   const get = (/** @type {boolean} */ isGuess) =>
     timed(tab, { timeout: left(), signal }, (core, time) => core.get(bucket, key, false, false, time, isGuess));
-  const guess = new Guess(() => get(true), () => get(false));
+  const guess = new Guess(() => get(false));
+  let tries = 0;
   /** @type {import("../common/update.js").Steps} */
   const steps = {
     async get(turn) {
       if (turn) await limited(() => turn, () => tab.timedOut());
-      return guess.entry();
+      return (tries++ === 0 && guess.from(await get(true))) || get(false);
     },
     put: (value) => create(value, left()),
     swap: (version, value) =>

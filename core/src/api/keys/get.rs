@@ -41,8 +41,8 @@ impl Get {
         Self { caller: self.caller.waiting(), wait: true, ..self }
     }
 
-    /// Resolves to an entry, possibly outdated, that an update can try to replace without a read. For JavaScript, whose
-    /// updates run outside this crate.
+    /// Resolves to an entry, possibly outdated, that an update can try to replace without a read. For JavaScript and
+    /// HTTP, whose updates run outside this crate.
     #[doc(hidden)]
     pub fn guess(self) -> BoxFuture<Option<Found>> {
         Box::pin(async move {

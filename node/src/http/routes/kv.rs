@@ -134,6 +134,7 @@ pub(super) async fn put(
 pub(super) struct GetQuery {
     bucket: String,
     local: Flag,
+    guess: Flag,
     wait: Option<Time>,
     timeout: Option<Time>,
 }
@@ -151,8 +152,12 @@ pub(super) async fn get(
     let key = rights.key(Action::Read, &query.bucket, &name)?;
     let reading = served.permits.for_request()?;
     let get = |within| served.cluster.get(key.clone()).bucket(&query.bucket).timeout(within);
-    let now = get(within(query.timeout));
-    let mut found = if query.local.0 { now.local() } else { now }.await?;
+    let deadline = Deadline::after(query.timeout);
+    let mut found = if query.guess.0 { get(deadline.left()).guess().await? } else { None };
+    if found.is_none() {
+        let now = get(deadline.left());
+        found = if query.local.0 { now.local() } else { now }.await?;
+    }
     drop(reading);
     // The `wait` period starts only once the key is known to be vacant.
     if let (None, Some(wait)) = (&found, query.wait) {
@@ -175,8 +180,8 @@ pub(super) async fn get(
         return Ok(tagged(StatusCode::NOT_MODIFIED.into_response(), &found));
     }
     let mut response = body::found(&served.texts, &found, &head.headers).await?;
-    // Looking up a TTL can need a quorum, which a local read must not wait for.
-    if !found.leases().is_empty() && !query.local.0 {
+    // Looking up a TTL can need a quorum, which a local read or a guess must not wait for.
+    if !found.leases().is_empty() && !query.local.0 && !query.guess.0 {
         expiry::add(&served.cluster, &found, within(query.timeout), response.headers_mut()).await;
     }
     Ok(response)

@@ -63,6 +63,11 @@ fn queues_updates_of_one_key() {
 }
 
 #[test]
+fn an_update_can_start_from_a_guess() {
+    play("guesses", &Cluster::up(&[]));
+}
+
+#[test]
 fn a_forgotten_result_ends_the_retries() {
     play("forgottenResult", &Cluster::up(&["--keep-names-for", "1s"]));
 }

@@ -2,10 +2,11 @@
 
 import { caches } from "./caches.mjs";
 import * as calls from "./calls.mjs";
+import { guesses } from "./guesses.mjs";
 import { keptAlive } from "./long_waits.mjs";
 import * as nginx from "./nginx.mjs";
 import * as options from "./options.mjs";
 import * as watches from "./watches.mjs";
 
-await { caches, keptAlive, ...calls, ...nginx, ...options, ...watches }[process.argv[2]]();
+await { caches, guesses, keptAlive, ...calls, ...nginx, ...options, ...watches }[process.argv[2]]();
 console.log("finished");

@@ -15,25 +15,19 @@ class Outdated {
 const REFUSALS = ["InvalidArgument", "TooLarge"];
 
 export class Guess {
-  /** @type {Read | undefined} Until it has been used. */
-  #ask;
   /** @type {Read} */
   #read;
   /** @type {Found | undefined} Until its swap is over. */
   #found;
 
-  /**
-   * @param {Read} ask Resolves to the guess, if there is one.
-   * @param {Read} read
-   */
-  constructor(ask, read) {
-    [this.#ask, this.#read] = [ask, read];
+  /** @param {Read} read */
+  constructor(read) {
+    this.#read = read;
   }
 
-  async entry() {
-    const ask = this.#ask;
-    this.#ask = undefined;
-    return (this.#found = await ask?.()) ?? this.#read();
+  /** @param {Found | undefined} found The entry that the next try starts from, which can be outdated. */
+  from(found) {
+    return (this.#found = found);
   }
 
   /** @type {(change: (value: unknown) => unknown, value: unknown) => Promise<unknown>} */
@@ -55,7 +49,9 @@ export class Guess {
     try {
       return value instanceof Outdated ? value.current : await write();
     } catch (error) {
-      if (!REFUSALS.includes(Object(error).code)) throw error;
+      const { code, outcomeUnknown } = Object(error);
+      // Over HTTP, a node can refuse the retry of a swap that has won at another.
+      if (outcomeUnknown || !REFUSALS.includes(code)) throw error;
       return (await this.#refuse(error)).current;
     } finally {
       this.#found = undefined;
