@@ -6,7 +6,10 @@ use clap::{ArgAction, Args};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
-The new cluster has one seat. Start it with `paxoskv node 1` and the same --cluster and --data. To grow it, start \
+The new cluster has one seat. For instances with --peers, restore into the subdirectory `1` of one instance's --data, \
+and start that instance. Then start the others with empty data directories, and run `paxoskv resize 3` unless they \
+are elastic.\n\n\
+With fixed seats, start `paxoskv node 1` with the same --cluster and --data. To grow the cluster, start \
 `paxoskv node 2 --spare` and `paxoskv node 3 --spare` with empty data directories, then run `paxoskv resize 3`.")]
 pub(crate) struct RestoreArgs {
     /// Backup file, or `-` for standard input

@@ -43,8 +43,7 @@ impl SizeArgs {
 pub(crate) struct LimitArgs {
     #[command(flatten)]
     pub(crate) sizes: SizeArgs,
-    /// Largest message from another node, up to 64MiB; it must hold the largest stored value [default: 4MiB, or more to
-    /// fit --max-value]
+    /// Largest message from another node, up to 64MiB [default: 4MiB, or more to fit --max-value]
     #[arg(long, env = "PAXOSKV_MAX_FRAME", value_name = "SIZE", value_parser = size(FRAME_SIZES))]
     max_frame: Option<u32>,
     /// Requests in flight at this node, including watches; further ones are refused
