@@ -1,12 +1,15 @@
 // A server of Next.js with "paxoskv/node", from the npm tarball. Builds are slow, so this is in the long tier.
 
 import assert from "node:assert/strict";
+import { mkdirSync } from "node:fs";
 import { test } from "node:test";
 
 import { settings, until } from "../instances/support.mjs";
 import { project, serve, succeed, tool } from "./project.mjs";
 
 const directory = await project("bundlers/next-server");
+// With `CI` set, Next warns if this is missing.
+mkdirSync(`${directory}/.next/cache`, { recursive: true });
 
 for (const bundler of ["--turbopack", "--webpack"]) {
   test(`next build ${bundler} needs no configuration`, async (t) => {
