@@ -265,9 +265,10 @@ fn assert_scenarios_exceed(metric: Metric, without: Rule, scenarios: &[Scenario]
 #[test]
 #[ignore = "long"]
 fn recovery_rate_can_fail() {
-    // On slow links, these plans compact without a break.
+    // On slow links, these plans compact without a break. Small clusters that have been resized suffer most.
     let plans = (FORGETTING..).map(Plan::new).filter(|plan| plan.delay >= 30_000 && plan.forget <= 100);
-    assert_schedules_exceed(Metric::Recovery, Rule::NearSeatsCompact, plans.map(|plan| plan.seed).take(500));
+    let seeds = plans.filter(|plan| plan.resize > 0 && plan.seats <= 2).map(|plan| plan.seed);
+    assert_schedules_exceed(Metric::Recovery, Rule::EpochsOutlastTransfers, seeds.take(2_000));
 }
 
 #[test]
