@@ -6,6 +6,7 @@ import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
 import { firstAborted as aborted, onAbort } from "../common/waiting.js";
 import { probe } from "./lite_tab.js";
+import { freeUnreadGrants } from "./unread_grants.js";
 
 /** While others wait for a lock, its holder is asked whether it is there. It loses the lock when it has not answered so often. */
 const PINGS = 6;
@@ -47,7 +48,10 @@ export class Hold {
 
   /** Resolves to whether this tab has the lock. From a tab that hangs it is taken by force. */
   async take(how, over) {
-    const has = await (how.steal ? this.#steal() : how.ifAvailable ? this.#request(how) : this.#wait(how, over));
+    const settled = new AbortController();
+    freeUnreadGrants(this.#tab, this.#name, this.#suffix, settled.signal);
+    const taking = how.steal ? this.#steal() : how.ifAvailable ? this.#request(how) : this.#wait(how, over);
+    const has = await taking.finally(() => settled.abort());
     if (has) {
       this.#answer();
     }
