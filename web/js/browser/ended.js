@@ -10,6 +10,8 @@ import { held, whenFree } from "./web_locks.js";
 
 /** How long it takes at most until all seats have noticed that a node has ended, in milliseconds. */
 const NOTICED = 60_000;
+/** The first and the longest pause before a node tries again to enter itself, in milliseconds. */
+const [FIRST_PAUSE, LONGEST_PAUSE] = [250, 30_000];
 
 async function transact(cluster, mode, work, retry = (attempt) => attempt()) {
   const database = new Database();
@@ -29,9 +31,14 @@ async function transact(cluster, mode, work, retry = (attempt) => attempt()) {
   }
 }
 
-/** Enters a node. `retry` is that of `room.js`. */
-export function enter(cluster, incarnation, lockName, retry) {
-  return transact(cluster, "readwrite", (nodes) => nodes.put(lockName, incarnation), retry);
+/**
+ * Enters a node, and resolves after the first attempt. If that fails, others follow until the node has `ended`.
+ * `retry` is that of `room.js`.
+ */
+export async function enter(cluster, incarnation, lockName, retry, ended, pause = FIRST_PAUSE) {
+  if (await transact(cluster, "readwrite", (nodes) => nodes.put(lockName, incarnation), retry)) return;
+  const again = () => enter(cluster, incarnation, lockName, retry, ended, Math.min(2 * pause, LONGEST_PAUSE));
+  clock.sleep(pause, ended).then(() => ended.aborted || again());
 }
 
 /** Tells a seat which of the nodes that were entered end, or have ended. Later these are removed, unless the seat has `ended` before. */

@@ -65,7 +65,7 @@ export class Node {
     }
     if (tabs && seat) watchEnds(name, node.#links, node.#stop.signal);
     if (!seat) node.incarnation = decode(wasm.incarnation(entropy));
-    if (tabs && !seat) node.entered = enter(name, node.incarnation, node.lockName, tab.retry);
+    if (tabs && !seat) node.entered = enter(name, node.incarnation, node.lockName, tab.retry, node.#stop.signal);
     node.ended = node.#run(() => tab.changed());
     return node;
   }

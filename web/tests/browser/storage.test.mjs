@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 
-import { ENTRIES, TIMEOUT, launch, open, serve } from "./setup.mjs";
+import { ENTRIES, TIMEOUT, launch, open, serve, until } from "./setup.mjs";
 
 const browser = await launch();
 after(() => browser.close());
@@ -100,4 +100,29 @@ test("a call fails while full storage keeps its member from joining again", asyn
     return cluster.get("key", { timeout }).catch((error) => error.code);
   }, TIMEOUT / 4);
   assert.equal(code, "Storage");
+});
+
+test("a leader that could not record its node at first is replaced without the grace", async (t) => {
+  const origin = await serve(t);
+  const [first, next] = [await open(t, browser, origin, "paxoskv"), await open(t, browser, origin, "paxoskv")];
+  const lead = async (timeout) => {
+    await (await globalThis.paxoskv.join("app")).election("e").campaign(0, { timeout });
+  };
+  await first.evaluate(() => {
+    const { put } = IDBObjectStore.prototype;
+    IDBObjectStore.prototype.put = function (...given) {
+      if (this.name !== "nodes") return put.apply(this, given);
+      if (!globalThis.canWrite) throw new DOMException("the disk has failed", "UnknownError");
+      this.transaction.addEventListener("complete", () => (globalThis.isRecorded = true));
+      return put.apply(this, given);
+    };
+  });
+  const session = await first.createCDPSession();
+  await first.evaluate(lead, TIMEOUT);
+  await first.evaluate(() => (globalThis.canWrite = true));
+  await until(() => first.evaluate(() => globalThis.isRecorded));
+  const crashed = new Promise((resolve) => first.once("error", resolve));
+  session.send("Page.crash").catch(() => {});
+  await crashed;
+  await next.evaluate(lead, TIMEOUT / 4);
 });
