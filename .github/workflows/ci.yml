@@ -17,7 +17,8 @@ env:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    # At night, the long tier adds about two hours on two cores.
+    timeout-minutes: 300
     container:
       # The tests install Debian's browsers, and create network namespaces.
       image: rust:1.95-bookworm
