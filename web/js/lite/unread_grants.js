@@ -13,6 +13,23 @@ import { probe } from "./lite_tab.js";
 
 /** How long the browser gets to release what a frozen page has given back, in milliseconds. */
 const RELEASING = 200;
+/** How long the browser's list of locks is trusted, in milliseconds. After that, the lock may have another holder. */
+const FRESH = 200;
+
+/** @type {Set<string>} */
+const running = new Set();
+
+/**
+ * Does nothing while work with this key runs, so that many requests for one lock cost no more than one.
+ *
+ * @type {(key: string, work: () => Promise<void>) => Promise<void>}
+ */
+async function coalesce(key, work) {
+  if (running.has(key)) return;
+  running.add(key);
+  await work().catch(ignore);
+  running.delete(key);
+}
 
 /**
  * Does both sides' part for one request, until `settled` is aborted.
@@ -23,9 +40,10 @@ const RELEASING = 200;
  * @param {AbortSignal} settled
  */
 export function freeUnreadGrants(tab, name, suffix, settled) {
-  onAbort([settled], onAbort([tab.frozen], () => announceFreeze(tab, name)));
-  const free = (/** @type {string} */ id) => sleep(RELEASING, settled).then(() => freeFrom(id, tab, name, suffix));
-  tab.on((/** @type {any} */ { frozen, id }) => void (frozen === name && free(id).catch(ignore)), settled);
+  const key = `${tab.id}/${name}`;
+  onAbort([settled], onAbort([tab.frozen], () => coalesce(key, () => announceFreeze(tab, name))));
+  const free = (/** @type {string} */ id) => coalesce(id + key, () => freeFrom(id, tab, name, suffix));
+  tab.on((/** @type {any} */ { frozen, id }) => void (frozen === name && free(id)), settled);
 }
 
 /** @type {(tab: Tab, name: string) => Promise<void>} */
@@ -45,15 +63,19 @@ async function announceFreeze(tab, name) {
 async function freeFrom(frozenId, tab, name, suffix) {
   const lockName = `${tab.scope}/${name}`;
   const isUnread = async () => {
+    const asked = performance.now();
     const { held = [] } = await locks().query();
+    if (performance.now() - asked > FRESH) return false;
     const page = held.find((lock) => lock.name === tab.presence(frozenId))?.clientId;
     const holders = held.filter((lock) => lock.name === lockName);
     const hasRead = held.some((lock) => lock.clientId === page && lock.name?.endsWith(suffix));
     return holders.length > 0 && holders.every((lock) => lock.clientId === page) && !hasRead;
   };
+  await sleep(RELEASING);
   if (!(await isUnread())) return;
-  // A second thief would rob the next holder.
-  await locks().request(`${tab.scope}/thief/${name}`, { ifAvailable: true }, async (turn) => {
+  // A second thief would rob the next holder. Steals from hung tabs take turns by another lock, so they still work if
+  // this page is frozen here.
+  await locks().request(`${tab.scope}/unread/${name}`, { ifAvailable: true }, async (turn) => {
     if (turn && (await isUnread())) await probe(lockName, { mode: "exclusive", steal: true });
   });
 }

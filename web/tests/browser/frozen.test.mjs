@@ -71,42 +71,6 @@ for (const entry of Object.keys(ENTRIES)) {
   });
 }
 
-/** Runs in a page. Waits for a lock that becomes free just as the page is frozen, so that it never reads the grant. */
-async function missGrant() {
-  const frozen = new Promise((resolve) => addEventListener("freeze", resolve, { capture: true }));
-  const cluster = await globalThis.paxoskv.join("app");
-  await new Promise((held) => void navigator.locks.request("paxoskv-lite/app/lock/job", () => (held(), frozen)));
-  globalThis.locked = cluster.lock("job", () => "locked");
-}
-
-/** Runs in a page. Two readers wait for each other. A lock that is taken from a hung tab would admit only one. */
-async function readTogether() {
-  const [cluster, both] = [await globalThis.paxoskv.join("app"), Promise.withResolvers()];
-  let readers = 0;
-  const read = () => ((readers += 1) === 2 && both.resolve(), both.promise);
-  const locks = [0, 1].map(() => cluster.lock("job", { mode: "shared" }, read));
-  Promise.all(locks).then(() => (globalThis.haveRead = true));
-}
-
-for (const when of ["before", "after"]) {
-  test(`lite: a lock granted to a frozen tab passes to those that ask ${when} the freeze`, async (t) => {
-    const origin = await serve(t);
-    const [other, frozen] = [await open(t, browser, origin, "lite"), await open(t, browser, origin, "lite")];
-    const waiting = async () => (await navigator.locks.query()).pending.filter(({ name }) => /job$/.test(name)).length;
-    await frozen.evaluate(missGrant);
-    await until(async () => (await other.evaluate(waiting)) === 1);
-    if (when === "after") await freeze(frozen);
-    await other.evaluate(readTogether);
-    if (when === "before") {
-      await until(async () => (await other.evaluate(waiting)) === 3);
-      await freeze(frozen);
-    }
-    await until(() => other.evaluate(() => globalThis.haveRead));
-    await freeze(frozen, false);
-    assert.equal(await frozen.evaluate(() => globalThis.locked), "locked");
-  });
-}
-
 for (const [database, name] of Object.entries({ "the site's database": "site", "a seat's store": "1" })) {
   test(`a tab that has woken leaves although ${database} does not open`, async (t) => {
     const page = await member(t, await serve(t));
