@@ -84,10 +84,14 @@ for (const [database, name] of Object.entries({ "the site's database": "site", "
     await freeze(page, false);
     const holdsSeat = async () => (await navigator.locks.query()).held.some(({ name }) => name.includes("/seat/"));
     await until(async () => (await page.evaluate(holdsSeat)) && page.evaluate(() => globalThis.swallowed));
-    // The check of the site's data gives up after 5 s.
-    const leave = () =>
-      Promise.race([globalThis.cluster.leave(), new Promise((end) => setTimeout(end, 3_000, "late"))]);
-    assert.equal(await page.evaluate(leave), undefined);
+    await page.evaluate(() => {
+      // The check of the site's data gives up after 5 s, which this clock does not reach before the test times out.
+      const now = performance.now.bind(performance);
+      const start = now();
+      performance.now = () => start + (now() - start) / 30;
+      globalThis.cluster.leave().then(() => (globalThis.hasLeft = true));
+    });
+    await until(() => page.evaluate(() => globalThis.hasLeft));
   });
 }
 
