@@ -25,7 +25,7 @@ import { REFUSED, SHORTEST } from "../common/redial.js";
 import { onAbort } from "../common/waiting.js";
 import { Channel, Flow, once, randomHex, wordsOf } from "./channel.js";
 import { afterHide } from "./page.js";
-import { acquire, whenFree } from "./web_locks.js";
+import { acquire, isFree, whenFree } from "./web_locks.js";
 
 /** Links of one node, at most. */
 const LINKS = 1024;
@@ -135,10 +135,12 @@ export class Links {
     this.#unlink(number, soon);
   }
 
-  #handleCall(message, isCommon) {
+  async #handleCall(message, isCommon) {
     const [word, id, role, name] = wordsOf(message);
     const isWanted = isId(id) && pageOf(id) !== pageOf(this.#id) && (role === "seat" || this.#isSeated);
-    if (!isWanted || this.#isLeaving || (this.#peers.size >= LINKS && !this.#peers.has(id))) return;
+    // A node whose lock is free has left, or has another set of Web Locks. Its cluster would refuse this node's.
+    if (!isWanted || (!this.#peers.has(id) && (await isFree(this.#nameOf(id)).catch(() => true)))) return;
+    if (this.#left.signal.aborted || this.#isLeaving || (this.#peers.size >= LINKS && !this.#peers.has(id))) return;
     if (word === "open" && id < this.#id && isId(name)) this.#accept(this.#peer(id), name);
     else if (word === "here" && this.#id < id) this.#dial(this.#peer(id));
     else if (word === "here" && isCommon) once(this.#nameOf(id), (channel) => channel.say("here", ...this.#me));

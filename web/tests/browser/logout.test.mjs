@@ -195,3 +195,31 @@ test("a tab with seats in memory leaves when a page from after a logout joins", 
   await older.evaluate(enter, { memory: true, clusterSize: 1 });
   await agree(older, newer);
 });
+
+/** Runs in a page. It then neither notices that a linked node's lock is free, nor tells others to check their locks. */
+function missClearing() {
+  const [{ request }, { postMessage }] = [LockManager.prototype, BroadcastChannel.prototype];
+  LockManager.prototype.request = function (name, options, callback) {
+    const isWatch = name.includes("/node/") && options.mode === "shared" && !options.ifAvailable;
+    return isWatch ? new Promise(() => {}) : request.call(this, name, options, callback);
+  };
+  BroadcastChannel.prototype.postMessage = function (message) {
+    if (this.name !== "paxoskv-locks") postMessage.call(this, message);
+  };
+}
+
+test("a page from after a logout does not link to a seat that has not noticed it yet", async (t) => {
+  const origin = await serve(t);
+  const older = await open(t, browser, origin, "paxoskv");
+  await older.evaluate(missClearing);
+  await older.evaluate(enter, { memory: true, clusterSize: 1 });
+  await older.evaluate(() => globalThis.cluster.put("user", "anna"));
+  const newer = await logOut(t, origin, "paxoskv");
+  await newer.evaluate(missClearing);
+  await newer.evaluate(enter, { memory: true, clusterSize: 1 });
+  // A link comes up in a few turns of both pages.
+  for (let turn = 0; turn < 10; turn += 1) {
+    await older.evaluate(() => navigator.locks.query());
+    assert.equal(await newer.evaluate(async () => (await globalThis.cluster.put("user", "ben")).value), "ben");
+  }
+});
