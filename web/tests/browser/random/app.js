@@ -129,9 +129,13 @@ async function blockers() {
   return [...locks.sort(), ...databases].join("\n");
 }
 
+/** Describes the queue of locks as this page sees it. No answer at all means that its timers have stopped. */
+const queue = async () => (await joined.promise).query({ timeout: 2_000 }).then(JSON.stringify, String);
+
 globalThis.app = {
   make,
   blockers,
+  queue,
   start: (calls) => calls.forEach(make),
   state: () => ({ ...state, pending: [...pending], holds: [...holds.values()].map(({ name }) => name) }),
 

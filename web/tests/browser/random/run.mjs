@@ -209,7 +209,8 @@ export class Run {
   /** The latest reports, the state of each tab, and what the tabs may be waiting for. */
   async describe() {
     const ask = (tab, what) => Promise.race([tab.app(what).catch(String), sleep(5_000, "no answer", { ref: false })]);
-    const describe = async (tab) => `${tab.name}: ${tab.absence ?? JSON.stringify(await ask(tab, "state"))}`;
+    const details = async (tab) => `${JSON.stringify(await ask(tab, "state"))}; queue: ${await ask(tab, "queue")}`;
+    const describe = async (tab) => `${tab.name}: ${tab.absence ?? (await details(tab))}`;
     const states = await Promise.all(this.#tabs.map(describe));
     const [tab] = this.#present;
     return [...this.#log.flat(), ...states, tab && (await ask(tab, "blockers"))].join("\n");
