@@ -138,7 +138,9 @@ fn a_value_that_looks_like_a_batch_does_not_hide_that_a_write_was_torn() {
     store.apply(&batch(opening, &[(b"b", &image.repeat(6))], &[])).unwrap();
     drop(store);
     let written = disk.bytes(name);
-    let end = written.iter().rposition(|byte| *byte != 0).unwrap();
+    let last_written = |bytes: &[u8]| bytes.iter().rposition(|byte| *byte != 0).unwrap();
+    // The random pad can turn the body's last bytes into zeros, and a cut there leaves the batch whole.
+    let end = last_written(&written[..last_written(&written)]) + 1;
     for cut in (end - 1100..end).step_by(7) {
         disk.change(name, |bytes| *bytes = [&written[..cut], &before[cut..]].concat());
         assert_eq!(content(&disk.copy()).unwrap().len(), 1, "cut at {cut}");
