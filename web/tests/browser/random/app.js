@@ -129,7 +129,7 @@ async function blockers() {
   return [...locks.sort(), ...databases].join("\n");
 }
 
-/** Describes the queue of locks as this page sees it. No answer at all means that its timers have stopped. */
+/** Describes the queue of locks as this page sees it. Hangs if the page has not joined or its timers have stopped. */
 const queue = async () => (await joined.promise).query({ timeout: 2_000 }).then(JSON.stringify, String);
 
 globalThis.app = {
