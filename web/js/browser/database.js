@@ -22,6 +22,9 @@ function failed(error) {
 /** Whether an error of a `Database` means that storage is full. */
 export const isFull = (error) => error?.cause?.name === "QuotaExceededError";
 
+/** Chromium fails a `getAll` with this just before it reports why the transaction was aborted. */
+const precedesAbort = (error) => error?.name === "InvalidStateError" && /backend aborted/i.test(error.message);
+
 /** The answer to a request. */
 export function result(request) {
   return new Promise((resolve, reject) => {
@@ -116,9 +119,14 @@ export class Database {
       closeIfDropped(this.#database, transaction);
       const done = completion(transaction);
       const stores = Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)]));
-      const working = Promise.resolve(work(stores, () => transaction.commit?.()));
+      const working = Promise.resolve(work(stores, () => transaction.commit?.())).catch(async (error) => {
+        if (precedesAbort(error)) await done;
+        throw error;
+      });
       const isClosed = () => this.#isSevered || this.end === CLOSED;
-      return await unlessStalled(working.then((outcome) => done.then(() => outcome)), isClosed);
+      // After a write that exceeds the quota, Chromium may abort without ever answering the requests that follow.
+      const [outcome] = await unlessStalled(Promise.all([working, done]), isClosed);
+      return outcome;
     } catch (error) {
       abort(transaction);
       // Safari can lose a connection without a `close` event.
@@ -136,7 +144,10 @@ export class Database {
 function completion(transaction) {
   const done = new Promise((resolve, reject) => {
     // Firefox completes a transaction that was committed, though a request has failed. So an error counts, whatever follows.
-    transaction.onerror = ({ target }) => {
+    transaction.onerror = (event) => {
+      const { target } = event;
+      // By default, this error would abort the transaction and replace the cause.
+      if (precedesAbort(target.error)) event.preventDefault();
       transaction.onerror = null;
       transaction.oncomplete = transaction.onabort = () => reject(target.error);
     };

@@ -126,3 +126,35 @@ test("a leader that could not record its node at first is replaced without the g
   await crashed;
   await next.evaluate(lead, TIMEOUT / 4);
 });
+
+/** Runs in a page. Resolves to the distinct outcomes of many transactions in which another request follows a write. */
+async function writeAndThen(method, timeout) {
+  const { Database, isFull, result } = await import("/pkg/browser/database.js");
+  const outcomes = new Set();
+  for (let round = 0; round < 200 && !outcomes.has("no answer"); round += 1) {
+    const database = await new Database("relaxed").open("full", 1);
+    const work = ({ rows }, commit) => {
+      const results = Promise.all([rows.put(1, 1), rows[method](1)].map(result));
+      commit();
+      return results;
+    };
+    const outcome = database.transact("readwrite", work).catch((error) => (isFull(error) ? "full" : error.message));
+    const late = new Promise((resolve) => setTimeout(resolve, timeout, "no answer"));
+    outcomes.add(await Promise.race([outcome, late]));
+    database.close();
+  }
+  return [...outcomes];
+}
+
+for (const method of ["delete", "getAll"]) {
+  test(`a transaction reports full storage if a ${method} follows its write`, async (t) => {
+    const origin = await serve(t);
+    const page = await open(t, browser, origin);
+    await page.evaluate(async () => {
+      const { Database } = await import("/pkg/browser/database.js");
+      (await new Database().open("full", 1, (made) => made.createObjectStore("rows"))).close();
+    });
+    await (await page.createCDPSession()).send("Storage.overrideQuotaForOrigin", { origin, quotaSize: 1 });
+    assert.deepEqual(await page.evaluate(writeAndThen, method, TIMEOUT / 4), ["full"]);
+  });
+}
