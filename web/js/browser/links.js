@@ -24,7 +24,7 @@ import { isA } from "../common/realms.js";
 import { REFUSED, SHORTEST } from "../common/redial.js";
 import { onAbort } from "../common/waiting.js";
 import { Channel, Flow, once, randomHex, wordsOf } from "./channel.js";
-import { afterHide } from "./page.js";
+import { afterHide, whileAwake } from "./page.js";
 import { acquire, isFree, whenFree } from "./web_locks.js";
 
 /** Links of one node, at most. */
@@ -139,7 +139,12 @@ export class Links {
     const [word, id, role, name] = wordsOf(message);
     const isWanted = isId(id) && pageOf(id) !== pageOf(this.#id) && (role === "seat" || this.#isSeated);
     // A node whose lock is free has left, or has another set of Web Locks. Its cluster would refuse this node's.
-    if (!isWanted || (!this.#peers.has(id) && (await isFree(this.#nameOf(id)).catch(() => true)))) return;
+    // Calls of known peers wait too, so that they do not overtake earlier ones.
+    if (!isWanted || (await isFree(this.#nameOf(id)).catch(() => true))) return;
+    whileAwake(() => this.#answerCall(word, id, name, isCommon))();
+  }
+
+  #answerCall(word, id, name, isCommon) {
     if (this.#left.signal.aborted || this.#isLeaving || (this.#peers.size >= LINKS && !this.#peers.has(id))) return;
     if (word === "open" && id < this.#id && isId(name)) this.#accept(this.#peer(id), name);
     else if (word === "here" && this.#id < id) this.#dial(this.#peer(id));
