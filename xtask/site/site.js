@@ -9,6 +9,12 @@
   const LANGUAGES = ["Node", "Rust", "CLI"];
   const STORAGE_KEY = "paxoskv-language";
   const DARK_THEMES = ".ayu, .coal, .navy";
+  const NARROW_LAYOUT = {
+    flowchart: { minNodeWidth: 0, padding: 6, rankSpacing: 26 },
+    sequence: { width: 90, actorMargin: 10, diagramMarginX: 10 },
+  };
+  // A diagram that would have to shrink further scrolls instead, so that its labels stay legible.
+  const MIN_DIAGRAM_SCALE = 0.75;
 
   /** @typedef {{ language: string, tab: HTMLButtonElement, panel: HTMLElement }} Tab */
 
@@ -109,8 +115,12 @@
       const theme = document.documentElement.matches(DARK_THEMES) ? "dark" : "neutral";
       if (theme === drawn) return;
       drawn = theme;
-      mermaid.initialize({ startOnLoad: false, theme });
-      for (const box of diagrams) box.innerHTML = (await mermaid.render(`diagram-${count++}`, box.dataset.source)).svg;
+      mermaid.initialize({ startOnLoad: false, theme, ...NARROW_LAYOUT });
+      for (const box of diagrams) {
+        box.innerHTML = (await mermaid.render(`diagram-${count++}`, box.dataset.source)).svg;
+        const svg = box.querySelector("svg");
+        svg.style.minWidth = `${svg.viewBox.baseVal.width * MIN_DIAGRAM_SCALE}px`;
+      }
     }
     // The script is large, so only pages with diagrams load it.
     const script = Object.assign(document.createElement("script"), { src: `${path_to_root}mermaid.js` });

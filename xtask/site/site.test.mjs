@@ -18,13 +18,20 @@ page.setDefaultTimeout(TIMEOUT);
 const open = (path) => page.goto(`${pathToFileURL(site)}/${path}`);
 const shownTabs = () => page.$$eval("[role=tabpanel]:not([hidden])", (all) => all.map((panel) => panel.ariaLabel));
 
-test("every diagram is drawn", async () => {
+test("every diagram is drawn, and legible on a phone", async (t) => {
+  const viewport = page.viewport();
+  t.after(() => page.setViewport(viewport));
+  await page.setViewport({ width: 375, height: 667 });
   const files = readdirSync(site, { recursive: true }).filter((file) => /^(?!rust).*\.html$/.test(file));
   const pages = files.filter((file) => readFileSync(`${site}/${file}`, "utf8").includes('class="diagram"'));
   assert.notEqual(pages.length, 0);
   for (const path of pages) {
     await open(path);
     await page.waitForFunction("!document.querySelector('.diagram:empty')");
+    // Labels have 16 px before the diagram is scaled.
+    const sizes = await page.$$eval(".diagram svg", (all) => all.map((svg) => Math.round(16 * svg.getScreenCTM().a)));
+    assert.ok(Math.min(...sizes) >= 12, `${path} has labels of ${sizes} px`);
+    assert.equal(await page.$eval("#mdbook-content", (content) => content.scrollWidth - content.clientWidth), 0, path);
   }
 });
 
