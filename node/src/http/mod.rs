@@ -53,6 +53,7 @@ use limits::quota::Quota;
 use limits::upload::Uploads;
 use middleware::Routes;
 use problem::Problem;
+pub(crate) use problem::is_closed;
 use routes::metrics::Metrics;
 use routes::page;
 use routes::trouble::Trouble;

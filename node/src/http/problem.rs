@@ -175,11 +175,18 @@ impl IntoResponse for Problem {
     }
 }
 
+/// Whether the response says that its node is leaving or has stopped.
+pub(crate) fn is_closed(response: &Response) -> bool {
+    response.extensions().get::<Problem>().is_some_and(|problem| problem.code == Error::Closed.code())
+}
+
 /// If the response is a problem, adds the seats whose disk or settings can cause it.
 pub(super) async fn add_cause(cluster: &Cluster, mut response: Response) -> Response {
     let Some(mut problem) = response.extensions_mut().remove::<Problem>() else { return response };
     // Boxed, so that the future of every request does not grow.
     problem.detail = Box::pin(cluster.explain_code(problem.code, problem.detail)).await;
     response.headers_mut().remove(header::CONTENT_LENGTH);
-    response.map(|_| problem.to_json().to_string().into())
+    let body = problem.to_json().to_string();
+    response.extensions_mut().insert(problem);
+    response.map(|_| body.into())
 }

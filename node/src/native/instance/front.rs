@@ -158,14 +158,26 @@ async fn dispatch(State(front): State<Arc<Front>>, request: Request) -> Response
         return response;
     }
     let is_link = path == "/ws" || path.starts_with("/ws/relay/");
-    let is_about_store = front.has_probes && ["/healthz", "/readyz", "/metrics"].contains(&path);
-    match node {
-        Some(node) if is_link || is_about_store => node.serve(request).await,
+    let request = match node {
+        Some(node) if is_link => return node.serve(request).await,
         None if is_link => {
-            (StatusCode::SERVICE_UNAVAILABLE, "this instance waits for its cluster").into_response()
+            return (StatusCode::SERVICE_UNAVAILABLE, "this instance waits for its cluster").into_response();
         }
-        // The observer would wait for a seat to answer.
-        None if is_probe && path == "/healthz" => "ok\n".into_response(),
-        _ => front.client.clone().serve(request).await,
+        #[cfg(feature = "_http")]
+        Some(node) if front.has_probes && ["/healthz", "/readyz", "/metrics"].contains(&path) => {
+            let (head, body) = request.into_parts();
+            let response = node.serve(Request::from_parts(head.clone(), body)).await;
+            // That node stops whenever the instance gains or loses a seat, which is no failure of the instance.
+            if !crate::http::is_closed(&response) {
+                return response;
+            }
+            Request::from_parts(head, axum::body::Body::empty())
+        }
+        _ => request,
+    };
+    // The observer would wait for a seat to answer.
+    if is_probe && request.uri().path() == "/healthz" {
+        return "ok\n".into_response();
     }
+    front.client.clone().serve(request).await
 }

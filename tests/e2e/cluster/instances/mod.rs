@@ -1,6 +1,7 @@
 //! Instances that were started with `--peers`.
 
 mod libp2p;
+mod probes;
 mod recovery;
 mod starting;
 
