@@ -342,18 +342,18 @@ fn keys_are_swapped_and_a_lock_has_a_ttl(kind: Kind) {
     unfold(&tab, "#watch-panel");
     tab.click("#watch-start");
     tab.click("#mutable");
-    put(&tab, "leader", "anna");
+    put(&tab, "hello", "anna");
     tab.shows("#result", "Won: anna, version 0.0");
     tab.fill("#value", "bert");
     tab.click("#set");
     tab.shows("#result", "Set: bert, version 0.1");
-    tab.shows(&cell("leader", ".number"), "0.1");
+    tab.shows(&cell("hello", ".number"), "0.1");
     tab.shows("#watch-states li", "0.1");
     for (version, button, result) in [
         ("0.1", "#set", "Swapped: bert, version 0.2"),
         ("0.1", "#set", "Not swapped: bert, version 0.2"),
-        ("0.1", "#erase", "leader is not at version 0.1"),
-        ("0.2", "#erase", "leader is erased"),
+        ("0.1", "#erase", "hello is not at version 0.1"),
+        ("0.2", "#erase", "hello is erased"),
     ] {
         tab.fill("#if-version", version);
         tab.click(button);

@@ -141,7 +141,7 @@ fn agree(tabs @ [first, second, third]: [&Tab; 3]) {
     first.fill("#value", "anna");
     choose(first, "#put", "Put");
     for tab in tabs {
-        tab.shows(&cell("leader", ".shown"), "anna");
+        tab.shows(&cell("hello", ".shown"), "anna");
     }
     second.fill("#value", "bert");
     second.click("#put");
@@ -154,7 +154,7 @@ fn agree(tabs @ [first, second, third]: [&Tab; 3]) {
     if start.elapsed() < SHRINK_AFTER {
         assert_eq!(after, before);
     }
-    second.shows(&cell("leader", ".shown"), "anna");
+    second.shows(&cell("hello", ".shown"), "anna");
     // It campaigns under this name.
     second.shows("#me-is:not([hidden])", "");
 
