@@ -11,12 +11,12 @@ export async function theme(cluster: Client): Promise<string> {
 export async function tour(): Promise<void> {
   const cluster = connect("http://127.0.0.1:7401", { pass: "pass1.…", strict: true });
   const same: Client = await join({ ticket: "pass1.…", http: "http://127.0.0.1:7401", strict: true });
-  await same.get("leader");
-  const { won, generation } = await cluster.put("leader", { name: "anna" }, { erasable: true });
+  await same.get("founder");
+  const { won, generation } = await cluster.put("founder", { name: "anna" }, { erasable: true });
   const token: number = await cluster.lock("printer", { ttl: 30_000 }, (held) => held.fencingToken);
   console.log(won, generation, token, await theme(cluster));
   try {
-    for await (const { value, vacant } of cluster.watch<string>("leader")) console.log(vacant ? "nobody" : value);
+    for await (const { value, vacant } of cluster.watch<string>("founder")) console.log(vacant ? "nobody" : value);
   } catch (error) {
     if (error instanceof PaxosError && error.code === "Refused") return;
     throw error;

@@ -16,7 +16,7 @@ import init, {
 import { join as joinWithLibp2p } from "paxoskv/libp2p";
 import { join as joinWithWs } from "paxoskv/ws";
 
-interface Leader {
+interface Person {
   name: string;
   since: Date;
 }
@@ -51,12 +51,12 @@ export async function joining(signal: AbortSignal): Promise<Cluster> {
 
 /** Write-once values. */
 export async function values(cluster: Cluster): Promise<void> {
-  const me: Leader = { name: "anna", since: new Date() };
-  const chosen: Chosen<Leader> = await cluster.put("leader", me);
+  const me: Person = { name: "anna", since: new Date() };
+  const chosen: Chosen<Person> = await cluster.put("founder", me);
   const { value, generation, won } = chosen;
   console.log(value.name, value.since.getTime(), generation + 1, won ? "won" : "lost");
 
-  const found: Found<Leader> | undefined = await cluster.get<Leader>("leader", { timeout: 1_000 });
+  const found: Found<Person> | undefined = await cluster.get<Person>("founder", { timeout: 1_000 });
   console.log(found?.value.name ?? "nobody");
   const anything = await cluster.get(["compound", 1, 2n], { local: true, bucket: "people" });
   if (typeof anything?.value === "string") console.log(anything.value.length);
@@ -64,9 +64,9 @@ export async function values(cluster: Cluster): Promise<void> {
 
   await cluster.put(undefined, new Map([[1, new Set([2n])]]), { erasable: true, until: Date.now() + 30_000 });
   await cluster.put("brief", 1, { expiresIn: 30_000 });
-  await cluster.put("child", Float64Array.of(1, 2), { boundTo: "leader", boundToBucket: "", until: new Date() });
+  await cluster.put("child", Float64Array.of(1, 2), { boundTo: "founder", boundToBucket: "", until: new Date() });
   const erased: boolean = await cluster.erase(undefined);
-  const owner: string | undefined = await cluster.owner("leader");
+  const owner: string | undefined = await cluster.owner("founder");
   console.log(erased, owner);
 
   for await (const { key, value, generation, owner } of cluster.keys<number>("count/", { bucket: "b" })) {
@@ -78,8 +78,8 @@ export async function values(cluster: Cluster): Promise<void> {
 }
 
 /** Watching. */
-export async function watching(cluster: Cluster, signal: AbortSignal): Promise<Leader | undefined> {
-  for await (const state of cluster.watch<Leader>("leader", { signal, from: 1 })) {
+export async function watching(cluster: Cluster, signal: AbortSignal): Promise<Person | undefined> {
+  for await (const state of cluster.watch<Person>("founder", { signal, from: 1 })) {
     if (state.vacant) console.log("vacant, next is", state.generation);
     else return state.value;
   }
@@ -87,7 +87,7 @@ export async function watching(cluster: Cluster, signal: AbortSignal): Promise<L
   const first = await watch.next();
   if (!first.done) console.log(first.value.key, first.value.generation);
   await watch.return();
-  const last: State<Leader> = { generation: 0, vacant: true };
+  const last: State<Person> = { generation: 0, vacant: true };
   return last.value;
 }
 
@@ -114,7 +114,7 @@ export async function recipes(cluster: Cluster, signal: AbortSignal): Promise<nu
   const perhaps = await cluster.lock("backup", { ifAvailable: true }, (held) => held?.fencingToken);
   console.log(text, perhaps?.toFixed());
 
-  const election = cluster.election<Leader>("boss");
+  const election = cluster.election<Person>("boss");
   const office = await election.campaign({ name: "anna", since: new Date() }, { signal });
   office.signal.addEventListener("abort", () => console.log(office.signal.reason));
   for await (const state of election.observe()) if (!state.vacant) console.log(state.value.since);
