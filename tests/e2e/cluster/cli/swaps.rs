@@ -15,6 +15,13 @@ pub(crate) fn cli(cluster: &Cluster, seat: u8, line: &str) -> Printed {
     cluster.run(seat, &line.split(' ').collect::<Vec<_>>())
 }
 
+/// Repeats a swap of a version that the key has not reached, until it does not time out. Its outcome is unknown if the
+/// CLI has resent it, because a seat was slow.
+#[track_caller]
+fn swap_until_known(cluster: &Cluster, line: &str) -> Printed {
+    until("the outcome of a swap", || Some(cli(cluster, 1, line)).filter(|swap| swap.status != Some(4)))
+}
+
 /// Starts `update` with a shell script as its command.
 pub(crate) fn update(cluster: &Cluster, seat: u8, options: &str, script: &str) -> Process {
     let line = format!("update {options} --at {} -- sh -c", cluster.address(seat));
@@ -32,7 +39,7 @@ fn swaps_report_versions_and_exit_statuses() {
     assert_eq!(cli("swap k b --if-version 0.0 --show-version").done().line(), "0.1 b");
     let lost = cli("swap k c --if-version 0.0");
     assert_eq!((lost.line(), lost.failed(6)), ("b", "conflict: k has version 0.1, not 0.0"));
-    let lost = cli("swap k c --if-version 7.7 --json");
+    let lost = swap_until_known(&cluster, "swap k c --if-version 7.7 --json");
     assert_eq!(lost.line(), r#"{"value":"b","generation":0,"revision":1,"won":false}"#);
     assert!(lost.failed(6).contains(r#""code":"Conflict""#), "{lost:?}");
     assert_eq!(cli("put k c --mutable").done().line(), "b");
@@ -40,7 +47,7 @@ fn swaps_report_versions_and_exit_statuses() {
     assert_eq!(cli("get k --json").done().line(), r#"{"value":"7","generation":0,"revision":2}"#);
     assert_eq!(cli("keys --json").done().line(), r#"{"key":"k","value":"7","generation":0,"revision":2}"#);
 
-    let absent = cli("swap k c --if-version 0.0 --bucket other --json");
+    let absent = swap_until_known(&cluster, "swap k c --if-version 0.0 --bucket other --json");
     assert!(absent.failed(3).contains("Absent") && absent.line() == "null", "{absent:?}");
     assert_eq!(cli("set k d --bucket other --show-version").done().line(), "0.0 d");
     assert_eq!(cli("put once a --json").done().line(), r#"{"value":"a","generation":0,"won":true}"#);

@@ -1,6 +1,7 @@
 //! Mutable keys behave alike in every entry point.
 
 use paxoskv_browsers::{Browser, Call, Kind, Site, Tab, in_all_browsers};
+use paxoskv_harness::processes::until;
 use serde_json::{Value as Json, json};
 
 use crate::support::entries::{expect, native_cluster, ws_tabs};
@@ -14,6 +15,12 @@ fn in_lite(kind: Kind) {
     expect(
         &tabs[0],
         &[
+            // Lite has no seats, so the first try is exact.
+            ("cluster.swap('none', '0.0', 1)", json!(null)),
+            (
+                "cluster.swap('k', '2.1', 9)",
+                json!({ "value": 5, "generation": 1, "revision": 0, "won": false }),
+            ),
             ("cluster.lock('door', { ttl: 5000 }, Boolean)", json!("InvalidArgument")),
             ("cluster.lock('door', (held) => held.detach())", json!("InvalidArgument")),
             ("cluster.election('chair').campaign(1, { session: cluster.session })", json!("InvalidArgument")),
@@ -66,15 +73,28 @@ fn chosen(value: u64, revision: u64, won: bool) -> Json {
     json!({ "value": value, "generation": 0, "revision": revision, "won": won })
 }
 
+/// Repeats a swap of a version that the key has not reached, until it does not time out. Its outcome is unknown if the
+/// tab has resent it, because a seat was slow.
+#[track_caller]
+fn swap_until_known(tab: &Tab, arguments: &str) -> Json {
+    let swap = format!("return cluster.swap({arguments}).catch((error) => error.code ?? `${{error}}`)");
+    until("the outcome of a swap", || Some(tab.run(&swap)).filter(|result| result != "Timeout"))
+}
+
 fn swaps_compare_versions(tab: &Tab) {
+    assert_eq!(swap_until_known(tab, "'k', '0.0', 1"), json!(null));
     expect(
         tab,
         &[
-            ("cluster.swap('k', '0.0', 1)", json!(null)),
             ("cluster.put('k', 1, { mutable: true })", chosen(1, 0, true)),
             ("cluster.swap('k', '0.0', 2)", chosen(2, 1, true)),
             ("cluster.swap('k', '0.0', 9)", chosen(2, 1, false)),
-            ("cluster.swap('k', '1.1', 9)", chosen(2, 1, false)),
+        ],
+    );
+    assert_eq!(swap_until_known(tab, "'k', '1.1', 9"), chosen(2, 1, false));
+    expect(
+        tab,
+        &[
             ("cluster.put('k', 9)", chosen(2, 1, false)),
             ("cluster.swap('k', await cluster.get('k'), 3)", chosen(3, 2, true)),
             ("cluster.set('k', 4)", chosen(4, 3, true)),
