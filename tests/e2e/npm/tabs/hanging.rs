@@ -35,11 +35,30 @@ const HOLD: &str = "
 /// Waits for that lock, for much less than the grace of sessions, and says whether its token is higher than the given one.
 const NEXT: &str = "return cluster.lock('door', { timeout: 30_000 }, (held) => held.fencingToken > given)";
 
-/// Makes the page spin for `given` seconds once another tab asks. `done` resolves to the time at which that ended.
+/// Collects in `blocking` the transactions that would block their databases for all tabs if the page hung now. Only
+/// WebKit needs the page even after `commit`.
+const TRACK_TRANSACTIONS: &str = "
+    window.blocking = new Set();
+    const begin = IDBDatabase.prototype.transaction;
+    IDBDatabase.prototype.transaction = function (...options) {
+        const transaction = begin.apply(this, options);
+        const forget = () => blocking.delete(transaction);
+        blocking.add(transaction);
+        for (const end of ['complete', 'abort']) transaction.addEventListener(end, forget);
+        if (!navigator.vendor.startsWith('Apple')) {
+            const commit = transaction.commit.bind(transaction);
+            transaction.commit = () => (commit(), forget());
+        }
+        return transaction;
+    }";
+
+/// Makes the page spin for `given` seconds once another tab asks, and no transaction is `blocking`. `done` resolves to
+/// the time at which that ended.
 const SPIN_ON_REQUEST: &str = "
     localStorage.setItem('state', 'busy');
     window.spin = new BroadcastChannel('spin');
-    window.done = new Promise((done) => (spin.onmessage = () => {
+    window.done = new Promise((done) => (spin.onmessage = async () => {
+        while (blocking.size > 0) await new Promise((later) => setTimeout(later));
         spin.postMessage('spinning');
         for (const end = Date.now() + given * 1000; Date.now() < end; );
         localStorage.setItem('state', 'awake');
@@ -58,6 +77,7 @@ const REQUEST_SPIN: &str = "
 /// Blocks the thread of `page`, and returns once it is blocked. `other` triggers it, since the driver would wait for `page`.
 #[track_caller]
 pub(crate) fn make_busy(page: &Tab, other: &Tab, seconds: u32) {
+    page.run(TRACK_TRANSACTIONS);
     page.run_with(SPIN_ON_REQUEST, json!(seconds));
     other.run_with(UNTIL, json!("busy"));
     assert_eq!(other.run(REQUEST_SPIN), "busy");
