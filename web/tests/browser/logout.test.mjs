@@ -163,7 +163,8 @@ for (const entry of Object.keys(ENTRIES)) {
     await agree(frozen, newer);
     await frozen.close();
 
-    await cached.evaluate(() => history.back());
+    // In a task of its own, so that the page answers before it is replaced.
+    await cached.evaluate(() => void setTimeout(() => history.back()));
     await until(() => cached.evaluate(() => location.pathname === "/").catch(() => false));
     // The browser may have dropped the page from its cache.
     if (await stateOf(cached)) await hasRejoined(cached);
