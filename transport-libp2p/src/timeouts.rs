@@ -8,6 +8,9 @@ use paxoskv_links::dialing::MAX_TIMEOUT_FACTOR;
 /// The default delay after a refusal involving a peer that nobody has named as a member.
 pub(crate) const STRANGER_PAUSE: Duration = Duration::from_secs(60);
 
+/// The time that a new circuit gets to punch a hole, before the next attempt may start.
+pub(crate) const PUNCH: Duration = Duration::from_secs(5);
+
 /// The most round trips of one stage. A relayed round trip counts as two.
 const MAX_ROUND_TRIPS: u32 = 10;
 

@@ -46,6 +46,7 @@ use super::opened::Opened;
 use super::report::{Circuit, Report};
 use super::splices::Id;
 use super::stream::Stream;
+use crate::timeouts::PUNCH;
 
 /// How many circuits in a row may fail once a link has none. Its peer may be gone, and relays limit their rate.
 const ATTEMPTS: u32 = 3;
@@ -58,6 +59,10 @@ const QUEUE: usize = 8;
 
 /// The longest use of one circuit. A browser's timer overflows after 24 days.
 const MAX_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// The longest use of a link's first circuit, where holes can be punched. Each circuit is an attempt at that, and the
+/// first may have failed because of other circuits that were dialled with it.
+const FIRST_LIFETIME: Duration = PUNCH.saturating_mul(2);
 
 /// The link's end of the spliced bytes.
 pub(super) struct Spliced {
@@ -118,11 +123,11 @@ impl Header {
 
 /// Where a link's next stream comes from.
 enum Source {
-    /// This side dials it: at the latest when the current one is `lifetime` old.
+    /// This side dials it: at the latest when the current one is `due`. Each later one is used for `lifetime`.
     Dial {
         way: Multiaddr,
         lifetime: Duration,
-        since: Instant,
+        due: Instant,
     },
     Accept(mpsc::Receiver<Circuit>),
 }
@@ -154,7 +159,8 @@ pub(super) async fn start(
             Header { id: paxoskv_links::random().map_err(io::Error::other)?, is_later: false, budget };
         header.write(&mut stream).await?;
         let lifetime = (opened.limit.duration / 4 * 3).min(MAX_LIFETIME);
-        (header, Source::Dial { way: opened.remote.clone(), lifetime, since: opened.since })
+        let first = if cfg!(target_family = "wasm") { lifetime } else { lifetime.min(FIRST_LIFETIME) };
+        (header, Source::Dial { way: opened.remote.clone(), lifetime, due: opened.since + first })
     } else {
         let header = Header::read(&mut stream).await?;
         if header.is_later {
@@ -214,18 +220,18 @@ impl Pump {
 
     /// Resolves to the next stream, once it is needed. It gives up only if the current one `is_lost`.
     async fn next(&mut self, is_needed: &Notify, is_lost: &AtomicBool) -> Option<Circuit> {
-        let (way, lifetime, since) = match &mut self.source {
-            Source::Dial { way, lifetime, since } => (way, *lifetime, since),
+        let (way, lifetime, due) = match &mut self.source {
+            Source::Dial { way, lifetime, due } => (way, *lifetime, due),
             Source::Accept(streams) => match streams.next().await {
                 Some(next) => return Some(next),
                 None => return pending().await,
             },
         };
-        select(pin!(is_needed.notified()), pin!(sleep_until(*since + lifetime))).await;
+        select(pin!(is_needed.notified()), pin!(sleep_until(*due))).await;
         let (peer, framing, mut failures) = (self.peer, self.framing, 0_u32);
         loop {
             let (reply, circuit) = tokio::sync::oneshot::channel();
-            *since = Instant::now();
+            *due = Instant::now() + lifetime;
             self.hub.report(Report::NeedsCircuit { peer, way: way.clone(), framing, reply });
             if let Ok(mut circuit) = circuit.await
                 && self.header.write(&mut circuit.stream).await.is_ok()

@@ -10,6 +10,7 @@
 //! | `native`, `browser` | Each platform's behaviours and transports |
 //! | `events` | Their events for the driver |
 //! | `relays` | Relay reservations |
+//! | `punching` | Hole punching in one direction at a time |
 //! | `dials`, `handshakes` | Limits on the number and duration of handshakes |
 //! | `resolver` | Host names |
 //! | `socket` | A libp2p transport over browser WebSockets |
@@ -26,6 +27,8 @@ mod platform;
 #[cfg(not(target_family = "wasm"))]
 #[path = "native.rs"]
 mod platform;
+#[cfg(not(target_family = "wasm"))]
+mod punching;
 mod relays;
 #[cfg(not(target_family = "wasm"))]
 mod resolver;

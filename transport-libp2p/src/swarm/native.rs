@@ -14,8 +14,8 @@ use libp2p::swarm::behaviour::ExternalAddrConfirmed;
 use libp2p::swarm::behaviour::toggle::Toggle;
 use libp2p::swarm::{FromSwarm, NetworkBehaviour};
 use libp2p::{
-    Multiaddr, PeerId, Swarm, SwarmBuilder, Transport, autonat, dcutr, identify, mdns, noise, ping, relay,
-    tcp, websocket, yamux,
+    Multiaddr, PeerId, Swarm, SwarmBuilder, Transport, autonat, identify, mdns, noise, ping, relay, tcp,
+    websocket, yamux,
 };
 use paxoskv_links::LinkSettings;
 use socket2::{Domain, Socket, Type};
@@ -23,6 +23,7 @@ use socket2::{Domain, Socket, Type};
 use super::dials::Dials;
 use super::events::DriverEvent;
 use super::handshakes::Handshakes;
+use super::punching::Punching;
 use super::resolver::Resolving;
 use crate::address::{Address, is_loopback, is_relayed, is_scoped};
 use crate::behaviour::{Behaviour, MEMBER_CIRCUIT};
@@ -63,7 +64,7 @@ pub(super) struct Offers {
     relay_client: relay::client::Behaviour,
     /// Nodes of protocol version 9 ask whether they need a relay.
     tell_reachable: autonat::v2::server::Behaviour,
-    hole_punching: dcutr::Behaviour,
+    hole_punching: Punching,
 }
 
 impl From<RootEvent> for DriverEvent {
@@ -242,7 +243,7 @@ fn root(
         relay_server: config.relay.then(|| relay_server(me)).into(),
         relay_client,
         tell_reachable: autonat::v2::server::Behaviour::default(),
-        hole_punching: dcutr::Behaviour::new(me),
+        hole_punching: Punching::new(me),
     };
     let listeners = config.listen.iter().filter_map(|text| text.trim().parse::<Multiaddr>().ok());
     let beyond: Vec<Multiaddr> = listeners.filter(|way| config.mdns && !is_loopback(way)).collect();

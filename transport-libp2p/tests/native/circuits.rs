@@ -74,6 +74,20 @@ async fn closes_every_circuit_that_it_has_used() {
     all_closed.await;
 }
 
+/// A relay's limits alone would need no new circuit within the test's patience.
+#[tokio::test]
+async fn an_idle_link_soon_gets_a_second_circuit_to_punch_a_hole() {
+    let mut relayed = relayed(128 << 10).await;
+    for _ in 0..2 {
+        let accepted = relayed.relay.until(|event| match event {
+            SwarmEvent::Behaviour(AllEvent::Server(relay::Event::CircuitReqAccepted { .. })) => Some(()),
+            _ => None,
+        });
+        accepted.await;
+    }
+    relayed.exchange().await;
+}
+
 /// To the behaviour, that is the same as other protocols using two thirds of each circuit.
 #[tokio::test]
 async fn a_link_survives_circuits_that_end_early() {
