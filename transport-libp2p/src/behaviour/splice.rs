@@ -36,7 +36,7 @@ use futures::future::{maybe_done, select};
 use futures::stream::IntoAsyncRead;
 use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, StreamExt, TryStreamExt};
 use libp2p::{Multiaddr, PeerId};
-use paxoskv_links::runtime::{Instant, sleep_until, spawn, timeout};
+use paxoskv_links::runtime::{Instant, sleep_until, spawn, timeout, timeout_at};
 use tokio::sync::Notify;
 
 use super::chunks::{CHUNK, Chunks, OVERHEAD, Stop};
@@ -60,9 +60,9 @@ const QUEUE: usize = 8;
 /// The longest use of one circuit. A browser's timer overflows after 24 days.
 const MAX_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// The longest use of a link's first circuit, where holes can be punched. Each circuit is an attempt at that, and the
-/// first may have failed because of other circuits that were dialled with it.
-const FIRST_LIFETIME: Duration = PUNCH.saturating_mul(2);
+/// The age at which a link gets an extra circuit, where holes can be punched. Each circuit is an attempt at that, and
+/// the first may have failed because of other circuits that were dialled with it.
+const SECOND_PUNCH: Duration = PUNCH.saturating_mul(2);
 
 /// The link's end of the spliced bytes.
 pub(super) struct Spliced {
@@ -123,11 +123,12 @@ impl Header {
 
 /// Where a link's next stream comes from.
 enum Source {
-    /// This side dials it: at the latest when the current one is `due`. Each later one is used for `lifetime`.
+    /// This side dials it: at the latest when the current one is `lifetime` old, and once more at `second_punch`.
     Dial {
         way: Multiaddr,
         lifetime: Duration,
-        due: Instant,
+        since: Instant,
+        second_punch: Option<Instant>,
     },
     Accept(mpsc::Receiver<Circuit>),
 }
@@ -159,8 +160,8 @@ pub(super) async fn start(
             Header { id: paxoskv_links::random().map_err(io::Error::other)?, is_later: false, budget };
         header.write(&mut stream).await?;
         let lifetime = (opened.limit.duration / 4 * 3).min(MAX_LIFETIME);
-        let first = if cfg!(target_family = "wasm") { lifetime } else { lifetime.min(FIRST_LIFETIME) };
-        (header, Source::Dial { way: opened.remote.clone(), lifetime, due: opened.since + first })
+        let second_punch = cfg!(not(target_family = "wasm")).then_some(opened.since + SECOND_PUNCH);
+        (header, Source::Dial { way: opened.remote.clone(), lifetime, since: opened.since, second_punch })
     } else {
         let header = Header::read(&mut stream).await?;
         if header.is_later {
@@ -220,25 +221,42 @@ impl Pump {
 
     /// Resolves to the next stream, once it is needed. It gives up only if the current one `is_lost`.
     async fn next(&mut self, is_needed: &Notify, is_lost: &AtomicBool) -> Option<Circuit> {
-        let (way, lifetime, due) = match &mut self.source {
-            Source::Dial { way, lifetime, due } => (way, *lifetime, due),
+        let (way, lifetime, since, second_punch) = match &mut self.source {
+            Source::Dial { way, lifetime, since, second_punch } => (&*way, *lifetime, since, second_punch),
             Source::Accept(streams) => match streams.next().await {
                 Some(next) => return Some(next),
                 None => return pending().await,
             },
         };
-        select(pin!(is_needed.notified()), pin!(sleep_until(*due))).await;
-        let (peer, framing, mut failures) = (self.peer, self.framing, 0_u32);
-        loop {
+        let (hub, header, peer, framing) = (&self.hub, &self.header, self.peer, self.framing);
+        let dial = || async move {
             let (reply, circuit) = tokio::sync::oneshot::channel();
-            *due = Instant::now() + lifetime;
-            self.hub.report(Report::NeedsCircuit { peer, way: way.clone(), framing, reply });
-            if let Ok(mut circuit) = circuit.await
-                && self.header.write(&mut circuit.stream).await.is_ok()
-            {
+            hub.report(Report::NeedsCircuit { peer, way: way.clone(), framing, reply });
+            let mut circuit = circuit.await.ok()?;
+            header.write(&mut circuit.stream).await.ok()?;
+            Some(circuit)
+        };
+        let expires = *since + lifetime;
+        let mut due = pin!(maybe_done(async {
+            select(pin!(is_needed.notified()), pin!(sleep_until(expires))).await;
+        }));
+        // The link can do without this circuit, so it gets only one try at a relay that may limit their rate.
+        if let Some(at) = *second_punch
+            && timeout_at(at, due.as_mut()).await.is_err()
+        {
+            (*since, *second_punch) = (Instant::now(), None);
+            if let Some(circuit) = dial().await {
                 return Some(circuit);
             }
-            let pause = self.hub.links.settings.backoff(failures);
+        }
+        due.await;
+        let mut failures = 0_u32;
+        loop {
+            *since = Instant::now();
+            if let Some(circuit) = dial().await {
+                return Some(circuit);
+            }
+            let pause = hub.links.settings.backoff(failures);
             failures = failures.saturating_add(1);
             if failures >= ATTEMPTS && is_lost.load(Relaxed) {
                 return None;
