@@ -30,6 +30,8 @@ pub(super) struct Connection {
     pub(super) lifetime: Lifetime,
     /// Whether the peer has declined the protocol on it.
     pub(super) was_declined: bool,
+    /// Whether a hole may be punched on it while it is no longer needed, so that closing it has to wait.
+    pub(super) lingers: bool,
     /// Keeps the record of whether the peer has proven the secret.
     pub(super) state: Arc<PeerState>,
 }
@@ -44,6 +46,13 @@ pub(super) enum Incoming {
 
 impl Connection {
     pub(super) fn new(facts: Facts, state: Arc<PeerState>) -> Self {
-        Self { facts, incoming: Incoming::None, lifetime: Lifetime::new(), was_declined: false, state }
+        Self {
+            facts,
+            incoming: Incoming::None,
+            lifetime: Lifetime::new(),
+            was_declined: false,
+            lingers: false,
+            state,
+        }
     }
 }

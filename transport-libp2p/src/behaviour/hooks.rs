@@ -75,6 +75,8 @@ impl NetworkBehaviour for Behaviour {
         let first = if let Some(framing) = self.circuits.awaited(id) {
             Some(Open::continuation(framing, facts.allowed))
         } else {
+            let lingers = path == Path::Relayed && cfg!(not(target_family = "wasm"));
+            self.connections.entry(id).and_modify(|known| known.lingers = lingers);
             // In hole punching both sides dial, and one takes the listener's role.
             let opens = role == Endpoint::Dialer
                 && !self.hub.links.is_leaving()
