@@ -6,6 +6,7 @@ use std::time::Duration;
 use libp2p::{Multiaddr, PeerId};
 use paxoskv_links::runtime::Instant;
 
+use super::lingering::Linger;
 use super::stream::Lifetime;
 use crate::peers::PeerState;
 use crate::schedule::Path;
@@ -30,8 +31,7 @@ pub(super) struct Connection {
     pub(super) lifetime: Lifetime,
     /// Whether the peer has declined the protocol on it.
     pub(super) was_declined: bool,
-    /// Whether a hole may be punched on it while it is no longer needed, so that closing it has to wait.
-    pub(super) lingers: bool,
+    pub(super) linger: Linger,
     /// Keeps the record of whether the peer has proven the secret.
     pub(super) state: Arc<PeerState>,
 }
@@ -51,7 +51,7 @@ impl Connection {
             incoming: Incoming::None,
             lifetime: Lifetime::new(),
             was_declined: false,
-            lingers: false,
+            linger: Linger::Never,
             state,
         }
     }

@@ -15,6 +15,7 @@ use paxoskv_links::runtime::Instant;
 use super::connection::{Connection, Facts, Incoming};
 use super::framing::Framing;
 use super::handler::{FromHandler, Handler, Open, ToHandler};
+use super::lingering::Linger;
 use super::opened::Opened;
 use super::report::{Circuit, Link, StreamEnd};
 use super::succession::Legacy;
@@ -75,8 +76,9 @@ impl NetworkBehaviour for Behaviour {
         let first = if let Some(framing) = self.circuits.awaited(id) {
             Some(Open::continuation(framing, facts.allowed))
         } else {
-            let lingers = path == Path::Relayed && cfg!(not(target_family = "wasm"));
-            self.connections.entry(id).and_modify(|known| known.lingers = lingers);
+            if path == Path::Relayed && cfg!(not(target_family = "wasm")) {
+                self.connections.entry(id).and_modify(|known| known.linger = Linger::WhenRetired);
+            }
             // In hole punching both sides dial, and one takes the listener's role.
             let opens = role == Endpoint::Dialer
                 && !self.hub.links.is_leaving()
@@ -222,7 +224,7 @@ impl Behaviour {
     }
 
     /// Returns whether a peer may start a handshake on a connection.
-    fn admit(&mut self, id: ConnectionId, peer: PeerId) -> bool {
+    pub(super) fn admit(&mut self, id: ConnectionId, peer: PeerId) -> bool {
         let handshakes = || self.connections.values().filter(|known| known.incoming == Incoming::Handshake);
         let Some(connection) = self.connections.get(&id) else { return false };
         let is_member = connection.state.admission() == Admission::Member
@@ -230,7 +232,9 @@ impl Behaviour {
             || self.schedule.trusted().any(|trusted| trusted == Some(peer));
         let has_room = handshakes().count() < self.hub.links.settings.max_handshakes
             && handshakes().filter(|known| known.facts.peer == peer).count() < HANDSHAKES_PER_PEER;
-        let is_free = (is_member || has_room) && connection.incoming == Incoming::None;
+        let is_free = (is_member || has_room)
+            && connection.incoming == Incoming::None
+            && connection.linger != Linger::Now;
         if is_free {
             self.set_incoming(id, Incoming::Handshake);
         }

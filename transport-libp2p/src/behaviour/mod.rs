@@ -9,6 +9,7 @@
 //! | `link`, `opened`, `report` | A link's task, its input, and its reports to the behaviour |
 //! | `advertised`, `review` | This node's addresses, and the seats' peer IDs |
 //! | `circuits`, `splice`, `splices`, `chunks`, `backlog` | Links through relays that limit each circuit |
+//! | `lingering` | Circuits that stay open to punch a hole |
 //! | `refusal`, `watchdog` | Faults in an application's swarm |
 //! | `succession` | Replacing the behaviour in a running swarm |
 
@@ -21,6 +22,7 @@ mod framing;
 mod handler;
 mod hooks;
 mod hub;
+mod lingering;
 mod link;
 mod opened;
 mod outcomes;

@@ -1,6 +1,5 @@
 //! Handles the reports of the links' tasks, and closes the connections that the behaviour is done with.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
@@ -13,15 +12,10 @@ use super::hub::Fault;
 use super::refusal::Refusal;
 use super::report::{Link, Report, StreamEnd};
 use super::{Behaviour, Event, dial_options};
-use crate::schedule::{Failed, Origin, Outcome, Path};
+use crate::schedule::{Failed, Origin, Outcome};
 
 /// How many handshake timeouts the application's other peers get to accept a node that one has refused.
 const REFUSAL_TIMEOUTS: u32 = 2;
-
-/// How long a link's first circuits stay open once they are not needed. Duplicates are found just as hole punching
-/// starts on them. If only one side then dials, Linux's NAT keeps state that can defeat all later attempts. The later
-/// circuits do not linger, because a busy link uses many in this time.
-const LINGER: Duration = Duration::from_secs(2);
 
 impl Behaviour {
     pub(super) fn handle_report(&mut self, report: Report) {
@@ -31,7 +25,9 @@ impl Behaviour {
             Report::Ended(link, end) => self.ended(link, &end),
             Report::Spliced { connection } => self.set_incoming(connection, Incoming::None),
             Report::Retired { peer, connection } => self.retire(peer, connection),
+            Report::Lingered { peer, connection } => _ = self.close_if_own(peer, connection),
             Report::NeedsCircuit { peer, way, framing, reply } => {
+                self.stop_lingering(peer);
                 let opts = dial_options(Some(peer), &way, &mut self.book);
                 self.circuits.await_stream(opts.connection_id(), framing, reply);
                 self.own_dials.insert(opts.connection_id());
@@ -103,24 +99,8 @@ impl Behaviour {
         }
     }
 
-    /// Like [`close_if_own`](Self::close_if_own), but lets an attempt to punch a hole finish.
-    fn close_circuit(&mut self, peer: PeerId, connection: ConnectionId) -> bool {
-        let own = self.connections.get_mut(&connection).filter(|known| known.facts.is_own);
-        let lingers = own.is_some_and(|known| std::mem::take(&mut known.lingers));
-        if !lingers || self.schedule.link_to(&peer) == Some(Path::Direct) {
-            return self.close_if_own(peer, connection);
-        }
-        self.tell(|schedule, _| schedule.abandon(connection, peer));
-        let (hub, pause) = (Arc::clone(&self.hub), self.runtime.sleep(LINGER));
-        self.runtime.spawn(async move {
-            pause.await;
-            hub.report(Report::Retired { peer, connection });
-        });
-        true
-    }
-
     /// Returns whether the behaviour has dialled the connection.
-    fn close_if_own(&mut self, peer_id: PeerId, id: ConnectionId) -> bool {
+    pub(super) fn close_if_own(&mut self, peer_id: PeerId, id: ConnectionId) -> bool {
         let is_own = self.connections.get(&id).is_some_and(|known| known.facts.is_own);
         if is_own {
             self.tell(|schedule, _| schedule.abandon(id, peer_id));
@@ -160,57 +140,5 @@ impl Behaviour {
             self.hub.fault.send_replace(Some(Fault::Refused(reason.clone())));
             self.hub.links.try_notify(CoreEvent::Unreachable { address, reason, refused: true });
         }
-    }
-}
-
-#[cfg(all(test, not(target_family = "wasm")))]
-mod tests {
-    use std::future::poll_fn;
-
-    use libp2p::core::Endpoint;
-    use libp2p::core::transport::PortUse;
-    use libp2p::swarm::NetworkBehaviour;
-    use paxoskv_links::Secret;
-    use paxoskv_links::runtime::Instant;
-
-    use super::*;
-    use crate::BehaviourConfig;
-    use crate::behaviour::framing::Framing;
-
-    /// Dials a circuit and retires it. Returns the virtual time until it is closed.
-    async fn lingering(prepare: impl FnOnce(&mut Behaviour, PeerId, ConnectionId)) -> Duration {
-        let config = BehaviourConfig::new("test", Secret::new(b"the cluster's secret").unwrap());
-        let (mut behaviour, _transport) = Behaviour::new(PeerId::random(), config).unwrap();
-        let (peer, id) = (PeerId::random(), ConnectionId::new_unchecked(1));
-        prepare(&mut behaviour, peer, id);
-        behaviour.own_dials.insert(id);
-        let way = "/memory/1/p2p-circuit".parse().unwrap();
-        behaviour
-            .handle_established_outbound_connection(id, peer, &way, Endpoint::Dialer, PortUse::New)
-            .unwrap();
-        let retired = Instant::now();
-        behaviour.retire(peer, id);
-        while !matches!(poll_fn(|cx| behaviour.poll(cx)).await, ToSwarm::CloseConnection { .. }) {}
-        retired.elapsed()
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_first_circuit_stays_open_to_punch_a_hole() {
-        assert_eq!(lingering(|_, _, _| {}).await, LINGER);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_later_circuit_closes_at_once() {
-        let (reply, _circuit) = tokio::sync::oneshot::channel();
-        let time =
-            lingering(|behaviour, _, id| behaviour.circuits.await_stream(id, Framing::Resumable, reply));
-        assert_eq!(time.await, Duration::ZERO);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_circuit_closes_at_once_beside_a_direct_link() {
-        let direct = ConnectionId::new_unchecked(2);
-        let time = lingering(|behaviour, peer, _| behaviour.schedule.link_up(direct, peer, Path::Direct));
-        assert_eq!(time.await, Duration::ZERO);
     }
 }

@@ -72,6 +72,11 @@ pub(super) enum Report {
         peer: PeerId,
         connection: ConnectionId,
     },
+    /// A retired circuit has had its time to punch a hole.
+    Lingered {
+        peer: PeerId,
+        connection: ConnectionId,
+    },
     /// Is answered when the swarm is polled.
     Probe(oneshot::Sender<()>),
 }
