@@ -186,15 +186,27 @@ fn the_first_example_of_the_readme_works(kind: Kind) {
     }
 }
 
+/// Defines `turns`, which runs a request on a list that all tabs share. In `localStorage`, a tab may see old values.
+const OPEN_TURNS: &str = "
+    const opening = indexedDB.open('turns');
+    opening.onupgradeneeded = () => opening.result.createObjectStore('turns', { autoIncrement: true });
+    await new Promise((opened) => (opening.onsuccess = opened));
+    window.turns = (ask) => new Promise((done) => {
+        const transaction = opening.result.transaction('turns', 'readwrite');
+        const request = ask(transaction.objectStore('turns'));
+        transaction.oncomplete = () => done(request.result);
+    })";
+
 fn a_lock_goes_to_those_who_wait_in_their_order(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = browser.tabs::<6>(&site);
     for tab in &tabs {
         tab.join("demo", json!({}));
+        tab.run(OPEN_TURNS);
     }
     let hold = "await new Promise((got) => cluster.lock('door', () => (got(), new Promise((end) => (window.end = end)))))";
     tabs[0].run(hold);
-    let take = "await cluster.lock('door', () => (localStorage.order = (localStorage.order ?? '') + given))";
+    let take = "await cluster.lock('door', () => turns((store) => store.add(given)))";
     let calls: Vec<_> = (1..6)
         .map(|n| {
             let call = tabs[n].start(&take.replace("given", &n.to_string()));
@@ -204,7 +216,7 @@ fn a_lock_goes_to_those_who_wait_in_their_order(kind: Kind) {
         .collect();
     tabs[0].run("end()");
     calls.into_iter().for_each(|call| drop(call.end()));
-    assert_eq!(tabs[0].run("return localStorage.order"), "12345");
+    assert_eq!(tabs[0].run("return turns((store) => store.getAll())"), json!([1, 2, 3, 4, 5]));
 }
 
 fn tabs_may_keep_their_votes_in_memory(kind: Kind) {
