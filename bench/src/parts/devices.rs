@@ -23,7 +23,7 @@ pub(crate) struct Timing {
 pub(crate) fn devices(program: &Path, rounds: usize) -> Result<Vec<Timing>> {
     let file = tempfile::NamedTempFile::new()?;
     run(cargo_command()
-        .args(["test", "--locked", "--workspace", "--test", "npm", SCENARIO, "--", "--ignored"])
+        .args(["test", "--locked", "--workspace", "--test", "npm", SCENARIO])
         .env("PAXOSKV_TEST_PROGRAM", program)
         .env("PAXOSKV_TEST_ROUNDS", rounds.to_string())
         .env("PAXOSKV_TEST_TIMINGS", file.path()))

@@ -37,26 +37,24 @@ const PATIENCE: Duration = Duration::from_secs(60);
 pub const THROTTLED: &str = "--enable-features=IntensiveWakeUpThrottling:grace_period_seconds/1";
 
 /// Defines a Chromium test and a Firefox test for each function, which takes the [`Kind`].
-///
-/// `name: long` puts both in the long tier, and `name: long_in_firefox` only the second.
 #[macro_export]
 macro_rules! in_both_browsers {
-    ($($test:ident $(: $tier:ident)?),+ $(,)?) => {
+    ($($test:ident),+ $(,)?) => {
         mod chromium {
-            $($crate::in_browser!(Chromium $test $($tier)?);)+
+            $($crate::in_browser!(Chromium $test);)+
         }
         mod firefox {
-            $($crate::in_browser!(Firefox $test $($tier)?);)+
+            $($crate::in_browser!(Firefox $test);)+
         }
     };
 }
 
-/// Defines a WebKit test in the long tier for each function. WebKit cannot crash a tab, or keep a profile.
+/// Defines a WebKit test for each function. WebKit cannot crash a tab, or keep a profile.
 #[macro_export]
 macro_rules! in_webkit {
     ($($test:ident),+ $(,)?) => {
         mod webkit {
-            $($crate::in_browser!(WebKit $test long);)+
+            $($crate::in_browser!(WebKit $test);)+
         }
     };
 }
@@ -64,8 +62,8 @@ macro_rules! in_webkit {
 /// Combines [`in_both_browsers`] and [`in_webkit`].
 #[macro_export]
 macro_rules! in_all_browsers {
-    ($($test:ident $(: $tier:ident)?),+ $(,)?) => {
-        $crate::in_both_browsers!($($test $(: $tier)?),+);
+    ($($test:ident),+ $(,)?) => {
+        $crate::in_both_browsers!($($test),+);
         $crate::in_webkit!($($test),+);
     };
 }
@@ -73,18 +71,8 @@ macro_rules! in_all_browsers {
 /// Defines a single test. Use it through [`in_both_browsers`] or [`in_webkit`].
 #[macro_export]
 macro_rules! in_browser {
-    (Chromium $test:ident long_in_firefox) => {
-        $crate::in_browser!(Chromium $test);
-    };
-    (Firefox $test:ident long_in_firefox) => {
-        $crate::in_browser!(Firefox $test long);
-    };
-    ($kind:ident $test:ident long) => {
-        $crate::in_browser!($kind $test #[ignore = "long"]);
-    };
-    ($kind:ident $test:ident $(#[$ignore:meta])?) => {
+    ($kind:ident $test:ident) => {
         #[test]
-        $(#[$ignore])?
         fn $test() {
             super::$test($crate::Kind::$kind);
         }

@@ -7,13 +7,13 @@ use paxoskv_harness::http::ask;
 use paxoskv_harness::processes::{Cluster, Signal, until};
 
 also_over_libp2p!(
-    the_moment_of_a_deadline_is_set_by_a_seat: long,
-    a_key_lives_as_long_as_the_key_that_it_is_bound_to: long,
-    a_key_is_bound_to_the_session_of_another: long,
-    what_leaves_at_once_owns_nothing: long,
-    buckets_are_created_and_dropped: long,
-    a_watch_prints_all_states_in_their_order: long,
-    the_status_counts_names_that_are_yet_to_be_forgotten: long,
+    the_moment_of_a_deadline_is_set_by_a_seat,
+    a_key_lives_as_long_as_the_key_that_it_is_bound_to,
+    a_key_is_bound_to_the_session_of_another,
+    what_leaves_at_once_owns_nothing,
+    buckets_are_created_and_dropped,
+    a_watch_prints_all_states_in_their_order,
+    the_status_counts_names_that_are_yet_to_be_forgotten,
 );
 
 /// Waits until a key that was put once is vacant.

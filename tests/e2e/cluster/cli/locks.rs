@@ -5,20 +5,20 @@ use paxoskv_harness::processes::{Cluster, Printed, Process, Shell, Signal, until
 
 #[cfg(target_os = "linux")]
 also_over_libp2p!(
-    a_command_line_client_asks_for_no_huge_pages: long,
-    a_command_has_a_token_and_its_status_is_the_locks: long,
-    a_lock_that_is_not_granted_in_time_is_status_4: long,
-    a_killed_holder_is_succeeded_with_a_higher_token: long,
-    a_killed_holder_takes_its_command_along: long,
-    a_lost_lock_stops_children_that_ignore_sigterm_and_outlive_their_script: long,
-    a_signal_that_ends_the_holder_or_the_keeper_stops_the_children: long,
-    a_command_that_finishes_can_leave_a_daemon: long,
-    the_command_shares_the_terminal_with_its_pipeline: long,
-    signals_are_passed_on_unless_a_terminal_sent_them_to_all: long,
-    a_closed_terminal_ends_the_command_of_a_lock_that_leads_the_session: long,
-    the_end_of_a_terminals_session_is_not_passed_on: long,
-    a_holder_that_stood_still_ends_its_command: long,
-    a_command_that_does_not_end_is_killed_before_the_next_holder_can_start: long,
+    a_command_line_client_asks_for_no_huge_pages,
+    a_command_has_a_token_and_its_status_is_the_locks,
+    a_lock_that_is_not_granted_in_time_is_status_4,
+    a_killed_holder_is_succeeded_with_a_higher_token,
+    a_killed_holder_takes_its_command_along,
+    a_lost_lock_stops_children_that_ignore_sigterm_and_outlive_their_script,
+    a_signal_that_ends_the_holder_or_the_keeper_stops_the_children,
+    a_command_that_finishes_can_leave_a_daemon,
+    the_command_shares_the_terminal_with_its_pipeline,
+    signals_are_passed_on_unless_a_terminal_sent_them_to_all,
+    a_closed_terminal_ends_the_command_of_a_lock_that_leads_the_session,
+    the_end_of_a_terminals_session_is_not_passed_on,
+    a_holder_that_stood_still_ends_its_command,
+    a_command_that_does_not_end_is_killed_before_the_next_holder_can_start,
 );
 
 /// Times that are short enough to wait for.

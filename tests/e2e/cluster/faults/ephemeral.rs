@@ -4,10 +4,10 @@ use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::processes::{Cluster, Process, Shell, Signal, until};
 
 also_over_libp2p!(
-    a_killed_owner_is_succeeded: long,
-    an_owner_that_leaves_is_succeeded_at_once: long,
-    an_owner_that_stood_still_finds_its_session_over: long,
-    an_owner_outlives_every_seat: long,
+    a_killed_owner_is_succeeded,
+    an_owner_that_leaves_is_succeeded_at_once,
+    an_owner_that_stood_still_finds_its_session_over,
+    an_owner_outlives_every_seat,
 );
 
 /// Times that are short enough to wait for.

@@ -9,9 +9,7 @@ use paxoskv_harness::history::{self, judge};
 use paxoskv_harness::processes::{Cluster, Process, Signal, until};
 use serde_json::Value as Json;
 
-also_over_libp2p!(
-    nothing_is_lost_and_histories_are_linearizable: long,
-);
+also_over_libp2p!(nothing_is_lost_and_histories_are_linearizable,);
 
 /// How often each seat is killed.
 const ROUNDS: usize = 2;

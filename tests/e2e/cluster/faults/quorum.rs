@@ -4,8 +4,8 @@ use paxoskv_harness::also_over_libp2p;
 use paxoskv_harness::processes::Cluster;
 
 also_over_libp2p!(
-    puts_wait_for_a_quorum_and_nothing_is_lost: long,
-    a_cluster_that_was_killed_whole_comes_back_whole: long,
+    puts_wait_for_a_quorum_and_nothing_is_lost,
+    a_cluster_that_was_killed_whole_comes_back_whole,
 );
 
 #[test]

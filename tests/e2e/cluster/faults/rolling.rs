@@ -30,7 +30,6 @@ fn over_websocket() {
 }
 
 #[test]
-#[ignore = "long"]
 fn with_the_default_grace() {
     websocket(LONG);
     libp2p(LONG, |tcp| tcp);
@@ -38,7 +37,6 @@ fn with_the_default_grace() {
 
 /// Nothing tells the peers of a killed process that its QUIC connections are dead.
 #[test]
-#[ignore = "long: unoptimised QUIC handshakes need the CPU to themselves"]
 fn over_libp2p_quic() {
     libp2p(LONG, |tcp| tcp.replace("/tcp/", "/udp/") + "/quic-v1");
 }

@@ -37,7 +37,6 @@ fn pods_survive_deployments_and_a_lost_quorum() {
 }
 
 #[test]
-#[ignore = "long"]
 fn pods_survive_random_events() {
     let mut deployment = Deployment::new(number("PAXOSKV_TEST_SEED").unwrap_or(1));
     for _ in 0..40 {

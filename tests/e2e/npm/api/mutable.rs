@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use crate::support::entries::{expect, native_cluster, ws_tabs};
 
-in_all_browsers!(in_lite: long_in_firefox, among_tabs: long_in_firefox, over_websocket: long_in_firefox);
+in_all_browsers!(in_lite, among_tabs, over_websocket);
 
 fn in_lite(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::bundled());

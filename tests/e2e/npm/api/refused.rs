@@ -6,12 +6,12 @@ use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
 
 in_all_browsers!(
-    a_browser_that_lacks_something_is_named: long_in_firefox,
-    a_missing_file_is_named: long_in_firefox,
-    an_insecure_page_is_refused: long_in_firefox,
-    each_method_refuses_options_that_it_does_not_have: long_in_firefox,
-    loading_can_be_aborted: long_in_firefox,
-    wrong_calls_are_errors_that_say_why: long_in_firefox,
+    a_browser_that_lacks_something_is_named,
+    a_missing_file_is_named,
+    an_insecure_page_is_refused,
+    each_method_refuses_options_that_it_does_not_have,
+    loading_can_be_aborted,
+    wrong_calls_are_errors_that_say_why,
 );
 
 /// An address of this machine that is not loopback, as a phone in the same network would use. Nothing is sent.

@@ -4,11 +4,7 @@ use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_harness::processes::Cluster;
 use serde_json::json;
 
-in_both_browsers!(
-    members_lose_what_they_held,
-    an_http_client_loses_its_lock: long_in_firefox,
-    lite_keeps_its_lock: long_in_firefox,
-);
+in_both_browsers!(members_lose_what_they_held, an_http_client_loses_its_lock, lite_keeps_its_lock,);
 
 /// `sleep()` moves the page's wall clock two hours ahead.
 const CLOCK: &str = "

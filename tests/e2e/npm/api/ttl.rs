@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::support::entries::{expect, native_cluster, ws_options, ws_tabs};
 
-in_all_browsers!(among_tabs: long_in_firefox, over_websocket: long_in_firefox, a_busy_tab_keeps_its_ttl_lock);
+in_all_browsers!(among_tabs, over_websocket, a_busy_tab_keeps_its_ttl_lock);
 
 /// Acquires a lock, and holds it in `held[name]` until it is released or lost.
 #[track_caller]

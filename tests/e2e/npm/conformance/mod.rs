@@ -18,7 +18,7 @@ use serde_json::{Value as Json, json};
 /// Longer than a run, so that a slow machine costs no client its sessions.
 const GRACE_MS: u64 = 600_000;
 
-in_both_browsers!(tabs, rust_tabs: long_in_firefox, ws, lite, http_client);
+in_both_browsers!(tabs, rust_tabs, ws, lite, http_client);
 
 #[test]
 fn rust_api() {

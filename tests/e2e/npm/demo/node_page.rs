@@ -10,10 +10,7 @@ use serde_json::json;
 use crate::demo::page::{cell, put, unfold, unfold_all};
 use crate::http::cross_origin::{secret, with_secret};
 
-in_all_browsers!(
-    keys_locks_and_elections_work: long_in_firefox,
-    works_with_passes_under_a_sub_path: long_in_firefox,
-);
+in_all_browsers!(keys_locks_and_elections_work, works_with_passes_under_a_sub_path,);
 
 fn open(browser: &Browser, cluster: &Cluster, seat: u8) -> Tab {
     let tab = browser.open(&format!("http://{}/", cluster.address(seat)));

@@ -4,17 +4,17 @@ use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers, in_webkit};
 use serde_json::json;
 
 in_both_browsers!(
-    a_lock_and_an_office_pass_from_tab_to_tab: long_in_firefox,
+    a_lock_and_an_office_pass_from_tab_to_tab,
     keys_are_put_read_erased_and_watched,
-    keys_are_swapped_and_a_lock_has_a_ttl: long_in_firefox,
-    values_are_shown_as_they_are: long_in_firefox,
-    keys_that_are_bound_to_a_tab_are_vacant_when_it_leaves: long_in_firefox,
-    no_page_scrolls_sideways: long,
-    puts_are_timed: long_in_firefox,
-    seats_are_shown_with_their_tabs: long,
-    errors_are_shown_with_advice: long_in_firefox,
-    a_page_that_comes_back_joins_again: long_in_firefox,
-    seats_are_changed: long_in_firefox,
+    keys_are_swapped_and_a_lock_has_a_ttl,
+    values_are_shown_as_they_are,
+    keys_that_are_bound_to_a_tab_are_vacant_when_it_leaves,
+    no_page_scrolls_sideways,
+    puts_are_timed,
+    seats_are_shown_with_their_tabs,
+    errors_are_shown_with_advice,
+    a_page_that_comes_back_joins_again,
+    seats_are_changed,
 );
 
 in_webkit!(
@@ -306,7 +306,6 @@ fn errors_are_shown_with_advice(kind: Kind) {
 
 /// Only Chromium can be told to force its colours.
 #[test]
-#[ignore = "long"]
 fn a_button_that_is_disabled_looks_so_in_forced_colours() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
     let tab = browser.open(&site.page_url("by-hand"));

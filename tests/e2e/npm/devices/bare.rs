@@ -16,7 +16,6 @@ const DESCRIBE: &str = "
     return peer.localDescription.toJSON()";
 
 #[test]
-#[ignore = "long"]
 fn a_bare_data_channel_works_until_udp_is_blocked() {
     let mut lab = Lab::new();
     let [a, b] = [Chromium, Firefox].map(|kind| lab.device(kind));

@@ -2,7 +2,7 @@
 //!
 //! Each device is a Chromium or Firefox process in its own network namespace, on a bridge without an uplink. Another
 //! namespace runs `paxoskv relay`, an https server and, for one test, coturn. The tests kill browsers and the relay,
-//! reload pages, and drop packets on the bridge. Some are in the long tier, as `long/devices`.
+//! reload pages, and drop packets on the bridge.
 //!
 //! * A test proves which path carries the traffic by removing the others.
 //! * The https server can record what the relay sees. That must contain no key, value, session description or secret.

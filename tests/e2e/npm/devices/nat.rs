@@ -12,7 +12,6 @@ fn devices(lab: &mut Lab, mapping: Mapping) -> [Device; 3] {
 }
 
 #[test]
-#[ignore = "long"]
 fn stun_links_devices_behind_home_routers() {
     let mut lab = Lab::new();
     let (relay, stun) = (lab.relay(&[]), lab.coturn("--stun-only"));
@@ -26,7 +25,6 @@ fn stun_links_devices_behind_home_routers() {
 }
 
 #[test]
-#[ignore = "long"]
 fn renewed_turn_passwords_link_devices_behind_symmetric_nats() {
     let mut lab = Lab::new();
     let (relay, turn) = (lab.relay(&[]), lab.coturn("-a -u user:first"));
@@ -49,7 +47,6 @@ fn renewed_turn_passwords_link_devices_behind_symmetric_nats() {
 }
 
 #[test]
-#[ignore = "long"]
 fn the_relay_policy_uses_turn_even_on_one_network() {
     let mut lab = Lab::new();
     let (relay, turn) = (lab.relay(&[]), lab.coturn("-a -u user:password"));

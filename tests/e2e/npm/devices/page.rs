@@ -85,7 +85,6 @@ fn invite(tab: &Tab, page: &str) -> String {
 }
 
 #[test]
-#[ignore = "long"]
 fn an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority() {
     let mut lab = Lab::new();
     let _relay = lab.relay(&[]);
@@ -147,7 +146,6 @@ fn an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority() {
 }
 
 #[test]
-#[ignore = "long"]
 fn a_device_that_has_slept_is_listed_again() {
     let mut lab = Lab::new();
     let _relay = lab.relay(&[]);
@@ -181,7 +179,6 @@ fn a_second_tab_is_not_a_device() {
 }
 
 #[test]
-#[ignore = "long"]
 fn explains_bad_links_and_missing_servers() {
     let mut lab = Lab::new();
     let device = lab.device(Kind::Chromium);

@@ -7,7 +7,6 @@ use super::lab::{HOST, Lab, RELAY};
 use super::room::{MIB, Room, agree, exchange_large_values, long_grace};
 
 #[test]
-#[ignore = "long"]
 fn linked_devices_outlive_the_relay_and_a_new_one_joins_after_its_restart() {
     let mut lab = Lab::new();
     let relay = lab.relay(&[]);
@@ -80,7 +79,6 @@ fn traffic_moves_to_the_relay_when_udp_stops_and_back_when_it_returns() {
 }
 
 #[test]
-#[ignore = "long"]
 fn a_configured_turn_server_links_devices_that_cannot_reach_each_other() {
     let mut lab = Lab::new();
     let (relay, turn) = (lab.relay(&[]), lab.coturn("-a -u user:password"));

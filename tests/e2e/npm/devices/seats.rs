@@ -12,7 +12,6 @@ fn short_grace() -> Json {
 }
 
 #[test]
-#[ignore = "long"]
 fn the_rest_continue_without_the_creator_and_start_again_without_a_majority() {
     let mut lab = Lab::new();
     let _relay = lab.relay(&[]);

@@ -22,7 +22,6 @@ const FOLLOW: &str = "
     await eventually(() => seen.members.length === 3)";
 
 #[test]
-#[ignore = "long"]
 fn presence_and_streams_outlast_a_freeze_and_a_prompt() {
     let mut lab = Lab::new();
     let _relay = lab.relay(&[]);

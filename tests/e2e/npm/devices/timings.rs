@@ -20,7 +20,6 @@ const PUTS: &str = "
     return (performance.now() - start) / count";
 
 #[test]
-#[ignore = "long"]
 fn joining_and_failover_work_with_the_default_options() {
     let file = std::env::var_os("PAXOSKV_TEST_TIMINGS");
     let rounds = std::env::var("PAXOSKV_TEST_ROUNDS").map_or(1, |rounds| rounds.parse().unwrap());

@@ -120,7 +120,6 @@ pub(super) fn replace_all_devices(is_relayed: bool) -> Vec<(&'static str, f64)> 
 }
 
 #[test]
-#[ignore = "long"]
 fn twelve_devices_come_and_go() {
     replace_all_devices(false);
 }

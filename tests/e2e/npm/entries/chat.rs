@@ -8,7 +8,7 @@ use paxoskv_harness::processes::until;
 use super::ENTRIES;
 use crate::manual::recipes::{load, sockets};
 
-in_both_browsers!(one_tab_has_the_socket_and_the_token: long_in_firefox);
+in_both_browsers!(one_tab_has_the_socket_and_the_token);
 
 const CHAT: &str = include_str!("../../../../web/examples/typescript/src/chat.ts");
 

@@ -5,10 +5,7 @@ mod chat;
 use paxoskv_browsers::{Browser, Kind, Site, in_both_browsers};
 use serde_json::json;
 
-in_both_browsers!(
-    programs_behave_alike: long_in_firefox,
-    a_dialog_after_a_read_blocks_nobody: long_in_firefox,
-);
+in_both_browsers!(programs_behave_alike, a_dialog_after_a_read_blocks_nobody,);
 
 const ENTRIES: [&str; 2] = ["lite.js", "paxoskv.js"];
 

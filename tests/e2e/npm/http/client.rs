@@ -6,11 +6,11 @@ use serde_json::json;
 use tempfile::TempDir;
 
 in_both_browsers!(
-    back_does_not_show_an_erased_value: long_in_firefox,
+    back_does_not_show_an_erased_value,
     writes_with_a_timeout_outlast_a_restart,
     many_watches_leave_room_for_writes_and_renewals,
-    waiting_calls_of_several_tabs_leave_room_for_writes_and_renewals: long_in_firefox,
-    waiting_calls_leave_room_without_web_locks: long_in_firefox,
+    waiting_calls_of_several_tabs_leave_room_for_writes_and_renewals,
+    waiting_calls_leave_room_without_web_locks,
 );
 
 /// Browsers prefer their cache for requests that a page makes while it loads after Back.

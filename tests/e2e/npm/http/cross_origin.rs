@@ -4,10 +4,7 @@ use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use paxoskv_harness::processes::{Cluster, run, write_secret};
 use serde_json::json;
 
-in_all_browsers!(
-    a_page_that_is_no_member_holds_a_lock: long_in_firefox,
-    a_page_that_is_no_member_reads_what_its_pass_permits: long_in_firefox,
-);
+in_all_browsers!(a_page_that_is_no_member_holds_a_lock, a_page_that_is_no_member_reads_what_its_pass_permits,);
 
 /// Three nodes with a secret.
 pub(crate) fn with_secret(options: &[&str]) -> Cluster {

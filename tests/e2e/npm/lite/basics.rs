@@ -5,10 +5,10 @@ use serde_json::{Value as Json, json};
 
 in_all_browsers!(
     a_lock_passes_on_when_its_holder_leaves,
-    a_request_goes_to_whoever_is_in_office: long_in_firefox,
-    a_tab_that_hangs_loses_its_lock: long_in_firefox,
-    keys_have_one_value_until_that_has_ended: long_in_firefox,
-    wrong_calls_are_errors: long_in_firefox,
+    a_request_goes_to_whoever_is_in_office,
+    a_tab_that_hangs_loses_its_lock,
+    keys_have_one_value_until_that_has_ended,
+    wrong_calls_are_errors,
 );
 
 /// Tabs that have joined.

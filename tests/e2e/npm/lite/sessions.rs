@@ -201,7 +201,6 @@ mod versions {
     use super::{Browser, Kind, LEAD, Site, expect, json};
 
     #[test]
-    #[ignore = "long"]
     fn works_beside_a_tab_without_swaps() {
         let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
         let [old, new] = browser.tabs(&site);

@@ -45,7 +45,6 @@ impl Reader {
 }
 
 #[test]
-#[ignore = "long"]
 fn nicknames_are_unique_until_their_owner_disconnects() {
     let reader = Reader { folder: TempDir::new().unwrap(), ports: [(); 4].map(|()| free_port()) };
     let block = TUTORIAL.split("```sh\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();

@@ -13,11 +13,11 @@ use tokio_tungstenite::tungstenite::handshake::server::Request;
 use tokio_tungstenite::tungstenite::{WebSocket, accept_hdr};
 
 in_both_browsers!(
-    a_job_is_done_once_a_day: long_in_firefox,
-    a_name_is_taken_once: long_in_firefox,
-    a_note_is_written_once: long_in_firefox,
-    one_tab_has_the_socket: long_in_firefox,
-    the_socket_is_accepted_after_eviction: long_in_firefox,
+    a_job_is_done_once_a_day,
+    a_name_is_taken_once,
+    a_note_is_written_once,
+    one_tab_has_the_socket,
+    the_socket_is_accepted_after_eviction,
 );
 
 /// How a tab ends, and the module that the page has.

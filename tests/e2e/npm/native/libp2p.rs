@@ -6,13 +6,13 @@ use serde_json::{Value as Json, json};
 use tempfile::NamedTempFile;
 
 in_all_browsers!(
-    a_closed_tab_has_left_at_once: long_in_firefox,
-    tabs_and_nodes_share_keys_and_notice_each_others_end: long_in_firefox,
+    a_closed_tab_has_left_at_once,
+    tabs_and_nodes_share_keys_and_notice_each_others_end,
     tabs_hold_seats_and_reach_each_other_through_a_node,
-    a_tab_without_the_secret_stays_outside: long_in_firefox,
-    a_ticket_is_all_that_a_tab_needs: long_in_firefox,
-    devices_that_nobody_has_configured_take_free_seats: long_in_firefox,
-    a_cluster_of_one_seat_grows_when_devices_come: long_in_firefox,
+    a_tab_without_the_secret_stays_outside,
+    a_ticket_is_all_that_a_tab_needs,
+    devices_that_nobody_has_configured_take_free_seats,
+    a_cluster_of_one_seat_grows_when_devices_come,
 );
 
 const SECRET: &str = "a secret of sixteen bytes";
@@ -231,7 +231,6 @@ fn a_cluster_of_one_seat_grows_when_devices_come(kind: Kind) {
 }
 
 #[test]
-#[ignore = "long"]
 fn four_devices_make_a_cluster_of_five() {
     grow(Kind::Chromium, 5);
 }

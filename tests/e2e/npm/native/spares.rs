@@ -5,8 +5,8 @@ use paxoskv_harness::processes::{Cluster, until};
 use serde_json::{Value as Json, json};
 
 in_all_browsers!(
-    a_tab_is_a_spare_and_gets_the_seat_of_a_lost_store: long_in_firefox,
-    a_new_store_of_a_tab_gets_a_lost_seat_by_itself: long_in_firefox,
+    a_tab_is_a_spare_and_gets_the_seat_of_a_lost_store,
+    a_new_store_of_a_tab_gets_a_lost_seat_by_itself,
 );
 
 fn join(browser: &Browser, site: &Site, cluster: &Cluster, mut options: Json) -> Tab {

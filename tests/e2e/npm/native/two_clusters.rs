@@ -4,7 +4,7 @@ use paxoskv_browsers::{Browser, Kind, Site, in_all_browsers};
 use paxoskv_harness::processes::{Cluster, until};
 use serde_json::json;
 
-in_all_browsers!(addresses_of_two_clusters_are_refused: long_in_firefox);
+in_all_browsers!(addresses_of_two_clusters_are_refused);
 
 fn addresses_of_two_clusters_are_refused(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::bundled());

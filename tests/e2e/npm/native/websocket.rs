@@ -5,12 +5,12 @@ use paxoskv_harness::processes::{Cluster, Process, write_secret};
 use serde_json::{Value as Json, json};
 
 in_both_browsers!(
-    a_lost_store_is_replaced_by_a_spare: long_in_firefox,
-    a_page_that_no_node_lets_in_learns_why: long_in_firefox,
-    a_closed_tab_has_left_at_once: long_in_firefox,
-    a_crashed_tabs_session_ends_after_the_grace: long_in_firefox,
-    a_tab_notices_that_a_node_has_ended: long_in_firefox,
-    tabs_and_nodes_share_keys: long_in_firefox,
+    a_lost_store_is_replaced_by_a_spare,
+    a_page_that_no_node_lets_in_learns_why,
+    a_closed_tab_has_left_at_once,
+    a_crashed_tabs_session_ends_after_the_grace,
+    a_tab_notices_that_a_node_has_ended,
+    tabs_and_nodes_share_keys,
     tabs_hold_seats_and_reach_each_other_through_a_node,
 );
 

@@ -257,7 +257,6 @@ fn vite_serves_the_package_while_it_is_developed_with() {
 
 /// As `npm install ../paxoskv/web/pkg` leaves it.
 #[test]
-#[ignore = "long"]
 fn vite_serves_a_package_that_is_linked_to_a_folder() {
     let project = TempDir::new().unwrap();
     for file in ["index.html", "page.js", "package.json"] {

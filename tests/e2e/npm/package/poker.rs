@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::bundlers::{ROOMS_WASM, bundle_with};
 use crate::tabs::rooms::relay;
 
-in_both_browsers!(one_link_leads_to_one_game_after_a_recovery: long_in_firefox);
+in_both_browsers!(one_link_leads_to_one_game_after_a_recovery);
 
 const PAGE: &str = include_str!("../../../../web/examples/poker/index.html");
 const STYLE: &str = include_str!("../../../../web/examples/poker/poker.css");

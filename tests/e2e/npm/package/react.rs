@@ -3,7 +3,7 @@
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
 
-in_all_browsers!(one_tab_leads_and_all_see_it: long_in_firefox);
+in_all_browsers!(one_tab_leads_and_all_see_it);
 
 fn one_tab_leads_and_all_see_it(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());

@@ -97,7 +97,6 @@ fn the_address_selects_the_room() {
 }
 
 #[test]
-#[ignore = "long"]
 fn a_given_room_is_followed_and_stays_open() {
     with_rooms(|tab| {
         let needless = tab.run(

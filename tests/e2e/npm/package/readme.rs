@@ -91,7 +91,6 @@ fn entries_that_were_not_built_name_the_command() {
 }
 
 #[test]
-#[ignore = "long"]
 fn rust_instances_take_turns() {
     let project = TempDir::new().unwrap();
     let dependencies = only(blocks(README, "toml"));

@@ -36,13 +36,11 @@ fn platform() {
 }
 
 #[test]
-#[ignore = "long: `examples` restores a backup too"]
 fn backup() {
     run("backup");
 }
 
 #[test]
-#[ignore = "long: waits for up to 120 s"]
 fn timers() {
     run("timers");
 }
@@ -58,7 +56,6 @@ fn released() {
 }
 
 #[test]
-#[ignore = "long: waits for 160 s"]
 fn eviction() {
     run("eviction");
 }

@@ -7,16 +7,16 @@ use crate::support::entries::expect;
 use crate::tabs::rooms::relay;
 
 in_all_browsers!(
-    a_lite_tab_without_swaps_blocks_new_mutable_keys: long,
-    a_release_that_speaks_no_version_of_today_takes_over: long_in_firefox,
-    tabs_without_swaps_make_way: long,
-    tabs_of_two_releases_are_one_cluster_in_memory: long_in_firefox,
-    tabs_of_two_releases_share_stores_and_the_lock_queue: long_in_firefox,
-    tabs_of_two_releases_share_mutable_keys: long_in_firefox,
-    old_tabs_take_counting_holders_as_exclusive: long_in_firefox,
-    tabs_of_two_releases_share_a_counting_lock: long_in_firefox,
-    parties_of_two_releases_meet_at_a_barrier: long_in_firefox,
-    an_old_page_cannot_open_a_new_cluster: long_in_firefox,
+    a_lite_tab_without_swaps_blocks_new_mutable_keys,
+    a_release_that_speaks_no_version_of_today_takes_over,
+    tabs_without_swaps_make_way,
+    tabs_of_two_releases_are_one_cluster_in_memory,
+    tabs_of_two_releases_share_stores_and_the_lock_queue,
+    tabs_of_two_releases_share_mutable_keys,
+    old_tabs_take_counting_holders_as_exclusive,
+    tabs_of_two_releases_share_a_counting_lock,
+    parties_of_two_releases_meet_at_a_barrier,
+    an_old_page_cannot_open_a_new_cluster,
 );
 
 /// Takes the lock `door` until `end` is called or it is lost.
@@ -228,7 +228,6 @@ fn a_lite_tab_without_swaps_blocks_new_mutable_keys(kind: Kind) {
 
 /// Each origin is a device.
 #[test]
-#[ignore = "long"]
 fn seats_move_between_devices_of_two_releases() {
     let older = "previous-rooms";
     let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&[]));

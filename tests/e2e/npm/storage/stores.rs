@@ -8,7 +8,7 @@ use crate::tabs::basics::cluster;
 in_all_browsers!(
     a_store_that_the_browser_closes_is_opened_again,
     tabs_whose_data_are_deleted_begin_anew,
-    a_tab_whose_data_are_deleted_has_left: long_in_firefox,
+    a_tab_whose_data_are_deleted_has_left,
 );
 
 /// Deletes all databases, and waits until they are gone.

@@ -6,20 +6,20 @@ use serde_json::json;
 use tempfile::TempDir;
 
 in_both_browsers!(
-    a_lock_goes_to_those_who_wait_in_their_order: long_in_firefox,
-    the_first_example_of_the_readme_works: long_in_firefox,
-    a_fourth_tab_takes_a_seat_that_becomes_free: long_in_firefox,
-    a_token_is_refreshed_by_one_tab: long_in_firefox,
-    hidden_tabs_answer_and_keep_their_locks: long_in_firefox,
-    one_tab_is_enough: long_in_firefox,
-    seats_follow_the_size: long_in_firefox,
-    a_page_that_says_another_size_finds_what_there_was: long_in_firefox,
-    tabs_may_keep_their_votes_in_memory: long_in_firefox,
-    tabs_that_are_reloaded_take_seats_again: long,
+    a_lock_goes_to_those_who_wait_in_their_order,
+    the_first_example_of_the_readme_works,
+    a_fourth_tab_takes_a_seat_that_becomes_free,
+    a_token_is_refreshed_by_one_tab,
+    hidden_tabs_answer_and_keep_their_locks,
+    one_tab_is_enough,
+    seats_follow_the_size,
+    a_page_that_says_another_size_finds_what_there_was,
+    tabs_may_keep_their_votes_in_memory,
+    tabs_that_are_reloaded_take_seats_again,
     three_tabs_agree,
-    values_outlive_all_tabs: long,
+    values_outlive_all_tabs,
     values_outlive_the_browser,
-    a_tab_that_navigates_away_has_left: long_in_firefox,
+    a_tab_that_navigates_away_has_left,
 );
 
 in_webkit!(

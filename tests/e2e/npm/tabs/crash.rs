@@ -5,9 +5,9 @@ use serde_json::json;
 
 in_both_browsers!(
     a_lock_passes_on_with_a_higher_token,
-    a_seat_that_crashes_is_taken_over: long_in_firefox,
-    one_tab_that_is_left_goes_on: long,
-    a_tab_that_has_left_leaves_nothing_behind: long,
+    a_seat_that_crashes_is_taken_over,
+    one_tab_that_is_left_goes_on,
+    a_tab_that_has_left_leaves_nothing_behind,
 );
 
 /// How a tab ends.

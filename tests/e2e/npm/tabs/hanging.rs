@@ -7,12 +7,12 @@ use serde_json::json;
 use tempfile::TempDir;
 
 in_both_browsers!(
-    a_discarded_tab_has_left: long_in_firefox,
-    a_browser_that_stands_still_keeps_its_locks: long_in_firefox,
-    a_busy_page_keeps_its_lock: long_in_firefox,
-    a_lock_is_free_when_the_browser_is_back_after_a_crash: long_in_firefox,
+    a_discarded_tab_has_left,
+    a_browser_that_stands_still_keeps_its_locks,
+    a_busy_page_keeps_its_lock,
+    a_lock_is_free_when_the_browser_is_back_after_a_crash,
     a_lock_passes_on_when_its_holder_hangs,
-    a_tab_that_hangs_loses_its_seats_and_nothing_else: long_in_firefox,
+    a_tab_that_hangs_loses_its_seats_and_nothing_else,
 );
 
 in_webkit!(
@@ -104,7 +104,6 @@ fn a_busy_page_keeps_its_lock(kind: Kind) {
 
 /// One shows a dialog, one is busy, and one waits for its debugger. Only Chromium's driver can go on with other tabs meanwhile.
 #[test]
-#[ignore = "long"]
 fn pages_that_stand_still_for_a_minute_keep_their_locks() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [asking, busy, debugged, other] = browser.tabs::<4>(&site);
@@ -174,7 +173,6 @@ fn a_discarded_tab_has_left(kind: Kind) {
 
 /// Its own timers fire once a minute. A policy may forbid workers that are made of blobs, or all.
 #[test]
-#[ignore = "long"]
 fn a_hidden_page_keeps_its_lock_whatever_its_policy_is() {
     let browser = Browser::with(Kind::Chromium, &[THROTTLED]);
     let sites = [Site::bundled(), Site::new()];
@@ -386,7 +384,6 @@ fn a_dialog_in_one_of_two_tabs_stalls_puts_for_a_few_pings() {
 
 /// The first tab acts like one of an older release.
 #[test]
-#[ignore = "long"]
 fn a_tab_that_knows_no_pings_keeps_its_seats() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [one, two] = browser.tabs::<2>(&site);

@@ -3,7 +3,7 @@
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
 
-in_all_browsers!(many_tabs_are_one_cluster: long);
+in_all_browsers!(many_tabs_are_one_cluster);
 
 fn many_tabs_are_one_cluster(kind: Kind) {
     let count = match kind {

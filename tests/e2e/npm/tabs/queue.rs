@@ -7,15 +7,15 @@ use tempfile::TempDir;
 use crate::tabs::basics::cluster;
 
 in_both_browsers!(
-    tabs_in_a_loop_take_turns: long_in_firefox,
+    tabs_in_a_loop_take_turns,
     tokens_grow_when_the_browser_forgets_the_queue,
-    keys_of_a_holder_are_vacant_before_the_next_one: long_in_firefox,
-    those_who_wait_go_on_waiting_behind_a_thief: long_in_firefox,
-    tabs_that_take_locks_in_another_way_are_refused: long_in_firefox,
-    a_tab_that_comes_late_hears_of_a_release: long,
-    a_request_that_stood_still_for_too_long_is_made_anew: long,
-    a_try_finds_a_lock_free_after_a_crash_of_the_browser: long_in_firefox,
-    a_database_that_is_closed_or_fails_holds_up_no_lock: long_in_firefox,
+    keys_of_a_holder_are_vacant_before_the_next_one,
+    those_who_wait_go_on_waiting_behind_a_thief,
+    tabs_that_take_locks_in_another_way_are_refused,
+    a_tab_that_comes_late_hears_of_a_release,
+    a_request_that_stood_still_for_too_long_is_made_anew,
+    a_try_finds_a_lock_free_after_a_crash_of_the_browser,
+    a_database_that_is_closed_or_fails_holds_up_no_lock,
 );
 
 in_webkit!(tabs_in_a_loop_take_turns, tokens_grow_when_the_browser_forgets_the_queue);
@@ -280,7 +280,6 @@ fn a_frozen_holder_is_not_listed() {
 
 /// Several loops of one tab, so that it always has a row. Only Chromium can be told to collect garbage.
 #[test]
-#[ignore = "long"]
 fn requests_that_are_over_take_no_memory() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [tab] = cluster::<1>(&browser, &site);

@@ -48,7 +48,6 @@ fn leave(tab: Tab) {
 }
 
 #[test]
-#[ignore = "long"]
 fn three_of_five_go_on_without_the_first_two() {
     for depart in [leave, Tab::close] {
         in_room("", "", |[a, b, c, d, e]| {
@@ -65,7 +64,6 @@ fn three_of_five_go_on_without_the_first_two() {
 
 /// The simulation of rooms closes them 2 s apart, in virtual time and with the same default.
 #[test]
-#[ignore = "long"]
 fn four_of_six_go_on_after_two_tabs_close() {
     in_room_of(&[Browser::start(Kind::Chromium)], "", "", |[a, b, c, d, e, f]| {
         assert_eq!(d.run("return (await import('/pkg/webrtc/seating.js')).REPLACE_AFTER"), 500);
@@ -77,7 +75,6 @@ fn four_of_six_go_on_after_two_tabs_close() {
 }
 
 #[test]
-#[ignore = "long"]
 fn the_creator_can_close_once_a_guest_is_back_from_a_slow_reload() {
     in_room("shrink: true", "", |[creator, other, guest]| {
         creator.up(3);
@@ -92,7 +89,6 @@ fn the_creator_can_close_once_a_guest_is_back_from_a_slow_reload() {
 }
 
 #[test]
-#[ignore = "long"]
 fn the_last_device_does_not_wait_for_a_tab_that_cannot_vote() {
     in_room("shrink: true", "vote: false", |[host, _spectator]| {
         let script = "const { prototype } = (await import('/pkg/webrtc/glue.js')).Seating;
@@ -111,7 +107,6 @@ fn the_last_device_does_not_wait_for_a_tab_that_cannot_vote() {
 }
 
 #[test]
-#[ignore = "long"]
 fn the_host_goes_on_after_two_visitors() {
     for (creator, guests, depart) in [("", "vote: false", Tab::close as fn(Tab)), ("shrink: true", "", leave)]
     {
@@ -124,7 +119,6 @@ fn the_host_goes_on_after_two_visitors() {
 }
 
 #[test]
-#[ignore = "long"]
 fn the_guest_goes_on_without_the_creator() {
     in_room("shrink: true", "", |[creator, guest]| {
         leave(creator);
@@ -139,7 +133,6 @@ fn the_guest_goes_on_without_the_creator() {
 }
 
 #[test]
-#[ignore = "long"]
 fn a_device_can_leave_as_soon_as_the_room_has_shrunk_to_it() {
     for depart in [leave, Tab::close] {
         in_room("shrink: true", "", |[a, b, c]| {
@@ -153,7 +146,6 @@ fn a_device_can_leave_as_soon_as_the_room_has_shrunk_to_it() {
 }
 
 #[test]
-#[ignore = "long"]
 fn the_only_seat_moves_after_an_awkward_leave() {
     for script in [
         "for (const end = Date.now() + 8000; Date.now() < end; ); await cluster.leave()",
@@ -185,7 +177,6 @@ fn the_seat_moves_if_a_second_tab_leaves_just_before_its_turn() {
 }
 
 #[test]
-#[ignore = "long"]
 fn a_tab_without_a_goodbye_is_noticed_before_any_timeout() {
     in_room("", "peerTimeout: 60_000", |[a, b, c]| {
         b.up(3);

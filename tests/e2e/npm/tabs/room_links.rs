@@ -10,10 +10,7 @@ use tempfile::TempDir;
 use super::room_departures::count;
 use super::rooms::relay;
 
-in_all_browsers!(
-    a_member_keeps_its_id: long_in_firefox,
-    the_first_link_leads_to_the_latest_room: long_in_firefox,
-);
+in_all_browsers!(a_member_keeps_its_id, the_first_link_leads_to_the_latest_room,);
 
 const GUIDE: &str = include_str!("../../../../docs/start/devices.md");
 const ROOMS: &str = "(await import('/pkg/webrtc.js'))";
@@ -126,7 +123,6 @@ fn tutorial(relay: &str) -> Site {
 }
 
 #[test]
-#[ignore = "long"]
 fn the_tutorial_page_works_or_says_why_not() {
     let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&[]));
     let sites = [(); 2].map(|()| tutorial(&address));
@@ -160,7 +156,6 @@ fn the_tutorial_page_works_or_says_why_not() {
 }
 
 #[test]
-#[ignore = "long"]
 fn the_demo_page_offers_the_new_room() {
     let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&[]));
     let sites = [(); 2].map(|()| Site::new());

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 in_all_browsers!(
     tabs_share_one_seat_until_the_room_is_deleted,
-    a_leaked_connection_does_not_block_a_deletion: long,
+    a_leaked_connection_does_not_block_a_deletion,
 );
 
 pub(crate) const PAGE: &str = include_str!("../../../../web/examples/bundlers/room/page.js");
@@ -224,7 +224,6 @@ fn a_seat_moves_only_when_the_last_tab_of_its_device_leaves() {
 }
 
 #[test]
-#[ignore = "long"]
 fn a_hand_over_waits_for_the_relay() {
     let (browser, at) = (Browser::start(Kind::Chromium), format!("127.0.0.1:{}", free_port()));
     let (sites, (running, address)) = ([(); 2].map(|()| Site::new()), relay_at(&at, &[]));
@@ -256,7 +255,6 @@ fn relay_failures_are_reported_and_leave_no_data() {
 }
 
 #[test]
-#[ignore = "long"]
 fn a_seat_returns_to_a_room_that_is_full_of_waiting_tabs() {
     let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&["--max-peers", "2"]));
     let sites = [(); 2].map(|()| Site::new());

@@ -12,14 +12,14 @@ use crate::releases::frozen::root;
 use crate::storage::quota::{QUOTA, limited_browser, set_quota};
 
 in_both_browsers!(
-    the_example_puts_locks_and_elects: long_in_firefox,
-    seats_and_locks_pass_on: long_in_firefox,
-    only_leaving_stops_a_node: long_in_firefox,
-    options_are_applied_or_refused: long_in_firefox,
-    javascript_tabs_never_share_locks_with_rust_tabs: long_in_firefox,
-    tabs_without_swaps_never_share_locks_with_rust_tabs: long,
-    cleared_storage_stops_the_node: long_in_firefox,
-    only_writes_that_do_not_fit_fail: long_in_firefox,
+    the_example_puts_locks_and_elects,
+    seats_and_locks_pass_on,
+    only_leaving_stops_a_node,
+    options_are_applied_or_refused,
+    javascript_tabs_never_share_locks_with_rust_tabs,
+    tabs_without_swaps_never_share_locks_with_rust_tabs,
+    cleared_storage_stops_the_node,
+    only_writes_that_do_not_fit_fail,
 );
 
 const HOLD: &str = "window.held = await node.lock('door'); return held.token()";

@@ -4,7 +4,7 @@
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
 
-in_all_browsers!(a_lock_is_like_a_web_lock, tabs_share_steal_and_see_who_waits: long_in_firefox);
+in_all_browsers!(a_lock_is_like_a_web_lock, tabs_share_steal_and_see_who_waits);
 
 /// What is asked: bodies of asynchronous functions with `request`, a `name` that nobody has used, and `hold`, which takes that lock until
 /// the function is called to which it resolves.

@@ -3,11 +3,7 @@
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
 
-in_all_browsers!(
-    a_dedicated_worker_is_a_member,
-    a_service_worker_is_a_member: long_in_firefox,
-    a_shared_worker_is_a_member: long_in_firefox,
-);
+in_all_browsers!(a_dedicated_worker_is_a_member, a_service_worker_is_a_member, a_shared_worker_is_a_member,);
 
 /// Gives the tab a function `ask`, which has the worker perform something.
 const ASK: &str = r#"

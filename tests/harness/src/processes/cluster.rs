@@ -50,23 +50,19 @@ thread_local! {
     static OVER: Cell<Over> = const { Cell::new(Over::Ws) };
 }
 
-/// Repeats tests over libp2p, and over a mix of transports. `name: long` puts the repetitions in the long tier.
+/// Repeats tests over libp2p, and over a mix of transports.
 #[macro_export]
 macro_rules! also_over_libp2p {
-    ($($test:ident $(: $tier:ident)?),+ $(,)?) => {
+    ($($test:ident),+ $(,)?) => {
         mod over_libp2p {
-            $($crate::also_over_libp2p!(@ Libp2p $test $($tier)?);)+
+            $($crate::also_over_libp2p!(@ Libp2p $test);)+
         }
         mod over_mix {
-            $($crate::also_over_libp2p!(@ Mix $test $($tier)?);)+
+            $($crate::also_over_libp2p!(@ Mix $test);)+
         }
     };
-    (@ $over:ident $test:ident long) => {
-        $crate::also_over_libp2p!(@ $over $test #[ignore = "long"]);
-    };
-    (@ $over:ident $test:ident $(#[$ignore:meta])?) => {
+    (@ $over:ident $test:ident) => {
         #[test]
-        $(#[$ignore])?
         fn $test() {
             $crate::processes::Over::$over.run(super::$test);
         }
