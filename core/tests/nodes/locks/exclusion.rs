@@ -6,9 +6,12 @@ use std::time::Duration;
 
 use futures::TryStreamExt;
 use paxoskv_core::recipes::LockGuard;
+use paxoskv_core::wire::Message;
 use paxoskv_core::{Error, Listed, Rule, Rules, Timer};
 use paxoskv_support::dice::Dice;
 use paxoskv_support::virtual_time::World;
+
+use super::site::{OBSERVER, OTHER_OBSERVER, Site};
 
 /// A waiter is suspended and resumes, and then the holder releases the lock. Returns the guard, and whether it was
 /// granted in the waiter's original session.
@@ -36,6 +39,27 @@ fn a_pending_lock_of_a_suspended_session_is_not_granted() {
     let (in_first_session, _) =
         Rules::without(Rule::CheckBeforeGrant).on_thread(waits_through_a_suspension).unwrap();
     assert!(in_first_session, "the rule makes no difference");
+}
+
+/// A holder is cut off until its lock has passed on. Then its heartbeats are acknowledged again, but the news that its
+/// session has ended is delayed. Returns whether the old and the new guard are held.
+fn holders_after_a_partition() -> [bool; 2] {
+    let mut site = Site::new();
+    let old = site.run(site.at(OBSERVER).lock("a")).unwrap();
+    site.isolate(OBSERVER);
+    let new = site.run(site.at(OTHER_OBSERVER).lock("a")).unwrap();
+    assert!(!old.is_held());
+    site.lose(|message| matches!(message, Message::Response { .. }));
+    site.network.heal();
+    site.until(|| !old.session().state().suspended);
+    assert!(!old.session().state().ended);
+    [old.is_held(), new.is_held()]
+}
+
+#[test]
+fn a_lost_lock_stays_lost_when_its_session_resumes() {
+    assert_eq!(holders_after_a_partition(), [false, true]);
+    assert_eq!(Rules::without(Rule::SuspendedIsFinal).on_thread(holders_after_a_partition), [true, true]);
 }
 
 /// The driver is not polled, so it cannot publish a suspension.

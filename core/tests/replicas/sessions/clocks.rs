@@ -63,6 +63,11 @@ fn one_fast_clock_does_not_lengthen_a_duration() {
 }
 
 #[test]
+fn one_fast_clock_does_not_end_a_deadline() {
+    needs!(SuspicionOfQuorum, |world| lasts_as_requested(with_ahead(world, &[1]), 2));
+}
+
+#[test]
 fn readings_survive_a_step_of_the_local_clock_and_a_sleep() {
     let mut stepped_back = with_ahead(World::default(), &[1, 2, 3]);
     stepped_back.ahead.remove(&1);

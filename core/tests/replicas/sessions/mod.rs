@@ -4,5 +4,6 @@ mod clocks;
 mod disks;
 mod extensions;
 mod overlaps;
+mod owners;
 mod scans;
 mod suspicion;
