@@ -4,4 +4,5 @@ mod asking;
 mod distance;
 mod hedging;
 mod late_events;
+mod late_replies;
 mod traces;
