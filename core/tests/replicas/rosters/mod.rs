@@ -1,6 +1,7 @@
 //! Bootstrap and reconfiguration.
 
 mod bootstraps;
+mod duplicates;
 mod founders;
 mod large_transfers;
 mod replacing;
