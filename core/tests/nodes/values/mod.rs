@@ -8,6 +8,8 @@ mod keys;
 mod missed_erases;
 mod numbers;
 mod prefix_erase;
+#[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
+mod retried_erases;
 #[cfg(not(target_family = "wasm"))]
 mod sizes;
 mod swaps;
