@@ -6,6 +6,7 @@ use paxoskv_core::replica::{Contents, stored_key};
 use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{Cluster, Error, Lease, Rule, Rules, Settings};
 
+use crate::rules::needs;
 use paxoskv_support::fleet::Fleet;
 use paxoskv_support::stepped::{World, get, key, put};
 
@@ -61,6 +62,19 @@ fn retired_leases_stay_ended_for_a_seat_that_was_away() {
         run(&mut world, 3, put(&key("late"), "", vec![lasting(2)])),
         Outcome::Value { won: true, .. }
     ));
+}
+
+#[test]
+fn rosters_do_not_pile_up_under_frequent_compactions() {
+    needs!(CompactionsRetire, |mut world| {
+        world.settings = settings(0);
+        let mut world = world.begin();
+        world.pass(40);
+        let (before, epoch) = (rows(&world, 1, "$roster"), world.status(1).epoch.0);
+        world.pass(20);
+        assert!(world.status(1).epoch.0 >= epoch + 5);
+        rows(&world, 1, "$roster") <= before + 1
+    });
 }
 
 #[test]
