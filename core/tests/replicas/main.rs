@@ -3,6 +3,7 @@
 //! They share one binary, so that the core's generic code is compiled once.
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
+mod coverage;
 mod links;
 mod maintenance;
 mod node;

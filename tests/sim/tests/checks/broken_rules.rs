@@ -6,8 +6,11 @@
 //!
 //! 1. Add it to `rules!` in `core/src/rules`, with a counterexample.
 //! 2. Guard the code with it, as `Acceptor::prepare` does with `keep_promises()`.
-//! 3. List it here: in `found!` if the simulation detects its absence, in `BY_MODEL` if a world in
-//!    `tests/sim/src/model/broken.rs` does, or in `BY_STEPS` if a scripted test does. An unlisted rule fails the test.
+//! 3. Give it a mutation test that runs in CI. Prefer a script that passes with all rules and shows the harm without
+//!    this one, as `needs!` in `core/tests/replicas/rules.rs` asserts. A world in `tests/sim/src/model/broken.rs` or a
+//!    row in `replay.rs` also counts. `core/tests/replicas/coverage.rs` fails if a rule has none of these.
+//! 4. List it here: in `found!` if the simulation detects its absence, and otherwise in `BY_STEPS` or `BY_MODEL`,
+//!    according to its test. An unlisted rule fails `every_rule_is_here`.
 
 use paxoskv_core::{Rule, Rules};
 use paxoskv_sim::model::broken::BROKEN;
