@@ -2,8 +2,8 @@
 
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use serde_json::{Value as Json, json};
+use xtask::run::root;
 
-use crate::releases::frozen::{import, root};
 use crate::tabs::rooms::relay;
 
 in_both_browsers!(
@@ -27,6 +27,11 @@ in_both_browsers!(
     opens_the_room_of_9b4f515e,
     opens_the_shrunk_room_of_9b4f515e,
     opens_the_recovered_room_of_9b4f515e,
+    opens_the_seats_of_f597ab10,
+    opens_the_lite_database_of_f597ab10,
+    opens_the_room_of_f597ab10,
+    opens_the_shrunk_room_of_f597ab10,
+    opens_the_recovered_room_of_f597ab10,
 );
 
 const DATA: &str = include_str!("../../../web/tests/releases/data.js");
@@ -35,12 +40,20 @@ fn read(fixture: &str) -> String {
     std::fs::read_to_string(root().join("tests/compat/fixtures").join(fixture)).unwrap()
 }
 
+/// Imports `data.js` into a page, as the global variable `data`.
+fn import_data(tab: &Tab) {
+    tab.run_with(
+        "window.data = await import(URL.createObjectURL(new Blob([given], { type: 'text/javascript' })))",
+        json!(DATA),
+    );
+}
+
 #[track_caller]
 fn opens_whole(kind: Kind, fixture: &str, entry: &str) {
     let fixture = read(fixture);
     let (browser, site) = (Browser::start(kind), Site::new());
     let tab = browser.tab(&site);
-    import(&tab, "data", DATA);
+    import_data(&tab);
     let differences: Json = tab.run_with(
         "const { databases, expected } = JSON.parse(given.fixture);
          await data.restore(databases);
@@ -87,12 +100,20 @@ fn opens_the_seats_of_9b4f515e(kind: Kind) {
     opens_whole(kind, "9b4f515e/indexed-db.json", "/pkg/paxoskv.js");
 }
 
+fn opens_the_seats_of_f597ab10(kind: Kind) {
+    opens_whole(kind, "f597ab10/indexed-db.json", "/pkg/paxoskv.js");
+}
+
 fn opens_the_lite_database_of_50c40b7e(kind: Kind) {
     opens_whole(kind, "50c40b7e/lite.json", "/pkg/lite.js");
 }
 
 fn opens_the_lite_database_of_9b4f515e(kind: Kind) {
     opens_whole(kind, "9b4f515e/lite.json", "/pkg/lite.js");
+}
+
+fn opens_the_lite_database_of_f597ab10(kind: Kind) {
+    opens_whole(kind, "f597ab10/lite.json", "/pkg/lite.js");
 }
 
 fn opens_the_room_of_ebff1d1(kind: Kind) {
@@ -111,6 +132,10 @@ fn opens_the_room_of_9b4f515e(kind: Kind) {
     opens_room(kind, "9b4f515e/room.json");
 }
 
+fn opens_the_room_of_f597ab10(kind: Kind) {
+    opens_room(kind, "f597ab10/room.json");
+}
+
 fn opens_the_shrunk_room_of_25931697(kind: Kind) {
     opens_shrunk_room(kind, "25931697/shrunk-room.json");
 }
@@ -123,12 +148,20 @@ fn opens_the_shrunk_room_of_9b4f515e(kind: Kind) {
     opens_shrunk_room(kind, "9b4f515e/shrunk-room.json");
 }
 
+fn opens_the_shrunk_room_of_f597ab10(kind: Kind) {
+    opens_shrunk_room(kind, "f597ab10/shrunk-room.json");
+}
+
 fn opens_the_recovered_room_of_50c40b7e(kind: Kind) {
     opens_recovered_room(kind, "50c40b7e/recovered-room.json");
 }
 
 fn opens_the_recovered_room_of_9b4f515e(kind: Kind) {
     opens_recovered_room(kind, "9b4f515e/recovered-room.json");
+}
+
+fn opens_the_recovered_room_of_f597ab10(kind: Kind) {
+    opens_recovered_room(kind, "f597ab10/recovered-room.json");
 }
 
 /// Both devices use the old ticket. The creator is alone at first, so only its stored bookmark can name the successor.
@@ -171,7 +204,7 @@ fn opens_shrunk_room(kind: Kind, fixture: &str) {
 
 /// Each origin is a device. The option `relay` replaces the ticket's, where nothing listens any more.
 fn start_joining(tab: &Tab, fixture: &str, device: usize, relay: &str) {
-    import(tab, "data", DATA);
+    import_data(tab);
     tab.run_with(
         "window.fixture = JSON.parse(given.fixture);
          await data.restore(fixture.devices[given.device].databases);

@@ -97,7 +97,7 @@ test("a backup that changes before it is restored stops its instance", LIMIT, as
   assert.match((await first.closed).message, /it has changed/);
 });
 
-for (const release of ["32a7b04", "ebff1d1", "25931697", "50c40b7e", "9b4f515e"]) {
+for (const release of ["32a7b04", "ebff1d1", "25931697", "50c40b7e", "9b4f515e", "f597ab10"]) {
   test(`a backup of ${release} is restored whole`, LIMIT, async (t) => {
     warnings(t);
     const { file, expected } = await released(release);

@@ -90,10 +90,14 @@ test("the binary reads the directories of stopped instances, and changes nothing
 });
 
 test("the binary reads the stores of every release", LIMIT, async () => {
-  const parent = await directory();
-  execFileSync("tar", ["-xzf", fixture("9b4f515e/node-instances.tar.gz"), "-C", parent]);
-  const stores = ["32a7b04", "ebff1d1", "25931697", "50c40b7e", "9b4f515e"].map((of) => fixture(`${of}/file-store`));
-  for (const store of [parent, `${parent}/node-2`, ...stores]) {
+  const releases = ["32a7b04", "ebff1d1", "25931697", "50c40b7e", "9b4f515e", "f597ab10"];
+  const stores = releases.map((release) => fixture(`${release}/file-store`));
+  for (const release of ["9b4f515e", "f597ab10"]) {
+    const parent = await directory();
+    execFileSync("tar", ["-xzf", fixture(`${release}/node-instances.tar.gz`), "-C", parent]);
+    stores.push(parent, `${parent}/node-2`);
+  }
+  for (const store of stores) {
     assert.match(await cli("inspect", store, "--list"), /^text$/m);
     assert.match(await fromStores(store), /^[1-9]\d* keys/);
   }

@@ -20,8 +20,11 @@ const commands = {
     return { isHeld: !lock.signal.aborted };
   },
   count: async () => (await cluster.update("count", (count = 0) => count + 1)).value,
+  backup: () => cluster.backup(process.env.BACKUP).then(() => true),
+  recover: () => cluster.recover({ confirm: true }).then(Boolean, () => false),
   fill: () => fill(cluster),
   stores: async () => (await cluster.status()).seats.map(({ store }) => store),
+  size: async () => (await cluster.status()).clusterSize,
   memory: () => process.memoryUsage().rss,
 };
 

@@ -24,7 +24,7 @@ async function serves(release, example, seats, { query = "", env = {} }) {
   assert.equal((await runtime.request("PUT", "/keys/k", "v")).won, true);
 }
 
-for (const release of ["ebff1d1", "25931697", "50c40b7e", "9b4f515e"]) {
+for (const release of ["ebff1d1", "25931697", "50c40b7e", "9b4f515e", "f597ab10"]) {
   test(`three objects of ${release} resume their seats, and have all data`, async () => {
     const probe = new Probe({ objects: true, sessionGrace: 60_000 });
     await run("tar", ["-xzf", path(`../../../tests/compat/fixtures/${release}/objects.tar.gz`), "-C", probe.directory]);
@@ -32,7 +32,9 @@ for (const release of ["ebff1d1", "25931697", "50c40b7e", "9b4f515e"]) {
     await Promise.all([1, 2, 3].map((seat) => probe.reaches(seat, "voting")));
     assert.deepEqual(await probe.do("check", JSON.parse(readFileSync(`${probe.directory}/expected.json`))), []);
   });
+}
 
+for (const release of ["ebff1d1", "25931697", "50c40b7e", "9b4f515e"]) {
   test(`the entry has the names of ${release}`, async () => {
     const [cwd, { workerd }] = [newDirectory(), apiOf(release)];
     symlinkSync(path("../../node_modules"), `${cwd}/node_modules`);

@@ -3,7 +3,7 @@
 use paxoskv_harness::http::ask;
 use paxoskv_harness::processes::Cluster;
 
-use crate::released::{start, unpack};
+use crate::released::unpack;
 
 const VALUE_BYTES: usize = 1_000_000;
 
@@ -17,7 +17,9 @@ fn assert_kept(cluster: &Cluster, key: &str) {
 #[test]
 fn a_cluster_that_hung_under_32a7b04_recovers_after_the_upgrade() {
     let (mut cluster, expected) = unpack("32a7b04", "stuck.tar.gz");
-    (1..=2).for_each(|seat| start(&mut cluster, seat));
+    for seat in 1..=2 {
+        cluster.start(seat);
+    }
     (1..=2).for_each(|seat| drop(cluster.node(seat).logs("2 of 3 seats")));
     (1..=2).for_each(|seat| cluster.node(seat).seats(true, 2));
     assert_eq!(cluster.json(2, &["put", "after", "1", "--timeout", "50s"])["won"], true);
@@ -27,6 +29,6 @@ fn a_cluster_that_hung_under_32a7b04_recovers_after_the_upgrade() {
         assert_kept(&cluster, key.as_str().unwrap());
     }
     // Seat 3 is vacant, so an empty store gets the seat.
-    start(&mut cluster, 3);
+    cluster.start(3);
     cluster.unharmed();
 }

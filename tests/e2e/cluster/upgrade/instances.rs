@@ -11,11 +11,22 @@ use crate::upgrade::seats::GRACE;
 
 /// Starts an instance at one of the first `count` addresses of a cluster whose own nodes do not run. All instances
 /// share the cluster's directory as their parent.
-pub(crate) fn start(cluster: &Cluster, name: &str, count: u8, number: u8, program: &Path) -> Process {
+fn start(cluster: &Cluster, count: u8, number: u8, program: &Path) -> Process {
+    start_with(cluster, count, number, program, &[])
+}
+
+/// Like [`start`], with further options.
+pub(crate) fn start_with(
+    cluster: &Cluster,
+    count: u8,
+    number: u8,
+    program: &Path,
+    options: &[&str],
+) -> Process {
     let peers = (1..=count).map(|peer| cluster.address(peer)).collect::<Vec<_>>().join(",");
     let (listen, data) = (cluster.address(number), cluster.folder().display().to_string());
-    let node = ["node", "--cluster", name, "--peers", &peers, "--listen", &listen, "--data", &data];
-    let instance = Process::start_by(&instead(program), &[&node[..], &GRACE].concat(), b"");
+    let node = ["node", "--cluster", cluster.name(), "--peers", &peers, "--listen", &listen, "--data", &data];
+    let instance = Process::start_by(&instead(program), &[&node[..], &GRACE, options].concat(), b"");
     instance.logs("an instance in cluster");
     instance
 }
@@ -45,7 +56,7 @@ pub(crate) fn stores(cluster: &Cluster) -> Vec<String> {
 fn instances_are_upgraded_one_by_one_and_one_goes_back() {
     let (before, cluster) = (history::program(PREVIOUS), Cluster::new(&GRACE));
     let (new, old) = (program(), before.as_path());
-    let mut instances = [1, 2, 3].map(|number| start(&cluster, cluster.name(), 3, number, old));
+    let mut instances = [1, 2, 3].map(|number| start(&cluster, 3, number, old));
     wait_until_ready(&cluster, 3);
     let (first_stores, held) = (stores(&cluster), Holder::start(&cluster, old, "held", &GRACE));
     for (step, (number, program)) in
@@ -53,7 +64,7 @@ fn instances_are_upgraded_one_by_one_and_one_goes_back() {
     {
         let instance = &mut instances[usize::from(number) - 1];
         stop(instance);
-        *instance = start(&cluster, cluster.name(), 3, number, program);
+        *instance = start(&cluster, 3, number, program);
         wait_until_ready(&cluster, 3);
         held.linked_to_all();
         assert_eq!(cluster.json(number, &["set", "steps", "1"])["revision"], step);
@@ -68,10 +79,10 @@ fn seats_pass_between_instances_of_two_releases() {
     let before = history::program(PREVIOUS);
     for (seated, spare) in [(before.as_path(), program()), (program(), &before)] {
         let cluster = Cluster::new(&GRACE);
-        let instances = [1, 2, 3].map(|number| start(&cluster, cluster.name(), 3, number, seated));
+        let instances = [1, 2, 3].map(|number| start(&cluster, 3, number, seated));
         wait_until_ready(&cluster, 3);
         cluster.run(1, &["put", "kept", "1"]).done();
-        let _spare = start(&cluster, cluster.name(), 3, 4, spare);
+        let _spare = start(&cluster, 3, 4, spare);
         wait_until_ready(&cluster, 4);
         stop(&instances[2]);
         wait_until_ready(&cluster, 2);

@@ -122,6 +122,13 @@ impl Cluster {
         }
     }
 
+    /// Replaces the unique name, for stores or credentials that belong to a given cluster.
+    #[must_use]
+    pub fn named(mut self, name: &str) -> Self {
+        name.clone_into(&mut self.name);
+        self
+    }
+
     /// Starts three seats, and waits until they are all connected to each other.
     #[track_caller]
     pub fn up(options: &[&str]) -> Self {
