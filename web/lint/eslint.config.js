@@ -13,7 +13,7 @@ const NODE_SCRIPTS = [
 ];
 
 export default [
-  { ignores: [...EXEMPT, "**/target/", "**/.wrangler/", "**/pkg/", "tests/compat/frozen/"] },
+  { ignores: [...EXEMPT, "**/target/", "**/.wrangler/", "**/pkg/"] },
   js.configs.recommended,
   {
     files: ["**/*.{js,mjs,cjs,jsx}"],

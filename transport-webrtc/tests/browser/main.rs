@@ -4,21 +4,13 @@
 //! wasm-pack test --headless --chrome --firefox transport-webrtc
 //! ```
 //!
-//! `cargo xtask test wasm/transports` also starts a relay, for the ignored tests. `webdriver.json` lets
+//! `cargo xtask test long/wasm` also starts a relay, for the ignored tests. `webdriver.json` lets
 //! the browsers connect over the loopback interface, so the machine needs no other. For that they need permission
 //! to use a camera, which is a fake one and stays off.
 #![cfg(target_family = "wasm")]
 #![allow(clippy::unwrap_used, reason = "a test that cannot continue has failed")]
 
 mod example;
-#[allow(unused_imports)]
-#[rustfmt::skip]
-#[path = "../../../tests/compat/frozen/25931697/webrtc_exports.rs"]
-mod exports_25931697;
-#[allow(unused_imports)]
-#[rustfmt::skip]
-#[path = "../../../tests/compat/frozen/ebff1d1/webrtc_exports.rs"]
-mod exports_ebff1d1;
 mod harness;
 mod links;
 mod relay;

@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use paxoskv_harness::processes::program;
+use xtask::run::root;
 
-use crate::releases::frozen::root;
 use crate::support::bounded::bounded;
 
 #[test]

@@ -4,12 +4,12 @@ use std::process::Command;
 
 use paxoskv_harness::guide::Reader;
 use paxoskv_harness::processes::program;
+use xtask::run::root;
 
-use crate::releases::frozen::root;
 use crate::support::bounded::bounded;
 
 fn run(subject: &str) {
-    let script = xtask::history::script(&format!("web/tests/workerd/{subject}.test.mjs"));
+    let script = root().join(format!("web/tests/workerd/{subject}.test.mjs"));
     let output =
         bounded(Command::new("node").arg(script)).env("PAXOSKV_TEST_PROGRAM", program()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));

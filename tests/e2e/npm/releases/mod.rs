@@ -1,4 +1,4 @@
-//! Programs and tabs of other releases.
+//! Tabs of other releases, and what today's package keeps for their programs.
 
-pub(crate) mod frozen;
+mod deprecated;
 mod versions;

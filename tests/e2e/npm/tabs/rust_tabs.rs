@@ -4,11 +4,11 @@ use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_harness::processes::until;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
+use xtask::run::root;
 use xtask::rust_tabs::{BUILD, EXAMPLE};
 
 use super::rooms::closes_for_logout;
 use crate::manual::recipes::evict;
-use crate::releases::frozen::root;
 use crate::storage::quota::{QUOTA, limited_browser, set_quota};
 
 in_both_browsers!(
@@ -17,7 +17,6 @@ in_both_browsers!(
     only_leaving_stops_a_node,
     options_are_applied_or_refused,
     javascript_tabs_never_share_locks_with_rust_tabs,
-    tabs_without_swaps_never_share_locks_with_rust_tabs,
     cleared_storage_stops_the_node,
     only_writes_that_do_not_fit_fail,
 );
@@ -212,34 +211,15 @@ fn options_are_applied_or_refused(kind: Kind) {
     fails(&tab, "enter('other', {})", "Refused", "Web Locks");
 }
 
-fn javascript_tabs_never_share_locks_with_rust_tabs(kind: Kind) {
-    never_share_locks(kind, Site::before_url, "Rust tabs use");
-    never_share_locks(kind, Site::previous_protocol_url, "Rust tabs use");
-}
-
-fn tabs_without_swaps_never_share_locks_with_rust_tabs(kind: Kind) {
-    never_share_locks(kind, Site::before_swaps_url, "use another name");
-
-    // That release knows nothing of Rust tabs, and must still fail.
-    let (browser, site) = (Browser::start(kind), Site::bundled());
-    let (rust, previous) = (open(&browser, &site), browser.open(&site.before_swaps_url()));
-    previous.ready();
-    rust.join("unused", json!({ "observer": true }));
-    leave(&rust);
-    previous.join("unused", json!({}));
-    fails(&previous, "cluster.lock('door', Boolean)", "Storage", "queue of locks");
-}
-
 fn leave(tab: &Tab) {
     tab.run("await (window.node ?? cluster).leave()");
     let in_use = "return (await navigator.locks.query()).held.some(({ name }) => name.includes('/locks/'))";
     until("the browser to release the Web Locks", || (tab.run(in_use) == false).then_some(()));
 }
 
-fn never_share_locks(kind: Kind, older: fn(&Site) -> String, refusal: &str) {
+fn javascript_tabs_never_share_locks_with_rust_tabs(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::bundled());
-    let (rust, script, previous) = (open(&browser, &site), browser.tab(&site), browser.open(&older(&site)));
-    previous.ready();
+    let (rust, script) = (open(&browser, &site), browser.tab(&site));
     for memory in [true, false] {
         script.join("script", json!({ "memory": memory }));
         fails(&rust, "enter('script', {})", "Refused", "JavaScript tabs have joined");
@@ -254,7 +234,6 @@ fn never_share_locks(kind: Kind, older: fn(&Site) -> String, refusal: &str) {
     rust.run("await cluster.put('key', 1); await call('lock', ['door'], { ttl: 3_600_000 })");
     for join in ["enter('rust', {})", "enter('rust', { memory: true })"] {
         fails(&script, join, "Refused", "Rust tabs use");
-        fails(&previous, join, "Refused", refusal);
     }
     leave(&rust);
     script.join("rust", json!({}));
@@ -337,4 +316,21 @@ fn only_writes_that_do_not_fit_fail(kind: Kind) {
     }
     tab.run("held.free()");
     assert!(waiting.end().is_u64());
+}
+
+/// These need the package of the previous release.
+mod versions {
+    use super::{Browser, Kind, Site, fails, in_both_browsers, json, open};
+
+    in_both_browsers!(tabs_of_the_previous_release_cannot_join_rust_tabs);
+
+    fn tabs_of_the_previous_release_cannot_join_rust_tabs(kind: Kind) {
+        let (browser, site) = (Browser::start(kind), Site::bundled());
+        let (rust, previous) = (open(&browser, &site), browser.open(&site.before_url()));
+        previous.ready();
+        rust.join("rust", json!({}));
+        for join in ["enter('rust', {})", "enter('rust', { memory: true })"] {
+            fails(&previous, join, "Refused", "Rust tabs use");
+        }
+    }
 }

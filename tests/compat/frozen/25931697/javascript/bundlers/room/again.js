@@ -1,7 +1,0 @@
-import { deleteRoom } from "paxoskv/webrtc";
-
-export async function startAgain(old) {
-  const room = await old.recover();
-  await deleteRoom(old.ticket);
-  return room;
-}
