@@ -77,10 +77,8 @@ impl Site {
                 .unwrap();
         }
         for (name, release) in [
-            ("before", history::package_folder(history::PREVIOUS)),
-            ("previous-protocol", history::package_folder(history::PREVIOUS_PROTOCOL)),
-            ("before-swaps", history::package_folder(history::BEFORE_SWAPS)),
-            ("previous-rooms", history::rooms_folder(history::PREVIOUS)),
+            ("before", history::package_folder()),
+            ("previous-rooms", history::rooms_folder()),
             ("later", future::package_folder()),
         ] {
             let page = BARE.replace("/pkg/", &format!("/{name}/"));
@@ -142,16 +140,6 @@ impl Site {
     /// The address of the bare page with the package of the previous release.
     pub fn before_url(&self) -> String {
         format!("{}before.html", self.url())
-    }
-
-    /// The address of the bare page with the last package of the previous protocol version.
-    pub fn previous_protocol_url(&self) -> String {
-        format!("{}previous-protocol.html", self.url())
-    }
-
-    /// The address of the bare page with the last package without swaps.
-    pub fn before_swaps_url(&self) -> String {
-        format!("{}before-swaps.html", self.url())
     }
 
     /// The address of the bare page with a package that has later versions of the protocol and of the store.

@@ -1,8 +1,6 @@
 //! A cluster from its first day on: it grows from one seat to three, five and seven, is upgraded, loses every disk once, and shrinks to one
 //! again. All the while clients use it, processes are killed or stand still, and machines are cut off. What the clients saw has to be linearizable.
 //!
-//! Clients also swap once all seats are upgraded. That rules out a downgrade, so a long run starts them half-way.
-//!
 //! `PAXOSKV_TEST_MINUTES` has the cluster live for so long instead of one round, and `PAXOSKV_TEST_SEED` chooses other faults.
 //! Odd seeds, including the default, spread the machines over three regions.
 //! With `PAXOSKV_TEST_LEASES` so many leases come and go in the first round, and the memory of the seats has to stay flat.
@@ -18,7 +16,7 @@ use paxoskv_harness::processes::{Process, Signal, instead, program, until, write
 use paxoskv_support::dice::Dice;
 use serde_json::Value as Json;
 use tempfile::TempDir;
-use xtask::history::{self, PREVIOUS};
+use xtask::history;
 
 /// Each seat has a machine. The clients have one more, whose cable is never pulled.
 const SEATS: u8 = 7;
@@ -30,7 +28,7 @@ const PATIENCE: Duration = Duration::from_secs(180);
 /// The load of most stages: few clients that contend for few keys.
 const CONTENDED: &str = "--clients 6 --keys 5 --gets 40 --erases 10";
 
-/// The load that runs beside it once swaps are enabled.
+/// The load that runs beside it.
 const SWAPS: &str = "--clients 4 --keys 3 --gets 25 --erases 5 --swaps 50";
 
 /// The load that ends many leases. Each entry that can be erased has a lease of its own.
@@ -55,7 +53,6 @@ pub(super) struct Nemesis {
     size: u8,
     /// Seat 1 has the store that the cluster began with.
     has_founder: bool,
-    has_swaps: bool,
     rounds: usize,
     judged: usize,
     network: Network,
@@ -70,7 +67,7 @@ pub(super) fn number(name: &str) -> Option<u64> {
 fn a_cluster_lives_through_everything() {
     let time = number("PAXOSKV_TEST_MINUTES").map(|minutes| Duration::from_secs(minutes * 60));
     let seed = number("PAXOSKV_TEST_SEED").unwrap_or(1);
-    let (before, now) = (history::program(PREVIOUS), program().to_owned());
+    let (before, now) = (history::program(), program().to_owned());
     let begun = Instant::now();
     let mut nemesis = Nemesis::new(seed, &before);
     // The clients are beside seats 1 and 2, which bypass the third of three seats, and get shared votes among more.
@@ -78,14 +75,10 @@ fn a_cluster_lives_through_everything() {
     loop {
         nemesis.stage("one seat becomes three", |nemesis| nemesis.grow(3));
         nemesis.stage("three seats become five", |nemesis| nemesis.grow(5));
-        if nemesis.rounds > 0 && !nemesis.has_swaps {
-            // Its faults were mended since, which show where rosters change for long.
+        if nemesis.rounds > 0 {
             nemesis.stage("every seat goes back to the version before", |nemesis| nemesis.upgrade(&before));
         }
         nemesis.stage("every seat is upgraded", |nemesis| nemesis.upgrade(&now));
-        if !nemesis.has_swaps && time.is_none_or(|time| begun.elapsed() >= time / 2) {
-            nemesis.stage("swaps are enabled", Nemesis::enable_swaps);
-        }
         nemesis.stage("every seat loses its disk", Nemesis::lose_disks);
         nemesis.stage("five seats become seven", |nemesis| nemesis.grow(7));
         nemesis.stage("seven seats become three", |nemesis| nemesis.shrink(3));
@@ -95,7 +88,7 @@ fn a_cluster_lives_through_everything() {
         nemesis.stage("three seats become one", |nemesis| nemesis.shrink(1));
         nemesis.rounds += 1;
         println!("{} rounds, {} operations, {:?}", nemesis.rounds, nemesis.judged, begun.elapsed());
-        if nemesis.has_swaps && time.is_none_or(|time| begun.elapsed() >= time) {
+        if time.is_none_or(|time| begun.elapsed() >= time) {
             break;
         }
     }
@@ -119,7 +112,6 @@ impl Nemesis {
             programs,
             size: 1,
             has_founder,
-            has_swaps: false,
             rounds: 0,
             judged: 0,
             network,
@@ -200,9 +192,6 @@ impl Nemesis {
     /// Does something while clients use the cluster, and judges what they saw.
     pub(super) fn stage(&mut self, what: &str, act: impl FnOnce(&mut Self)) {
         println!("{what}");
-        if !self.has_swaps {
-            return self.under_load(CONTENDED, "history", act);
-        }
         self.under_load(CONTENDED, "history", |nemesis| {
             nemesis.under_load(SWAPS, "swaps", |nemesis| {
                 act(nemesis);
@@ -297,14 +286,6 @@ impl Nemesis {
         }
         // Those that come later have it, too.
         self.programs.values_mut().for_each(|of| program.clone_into(of));
-    }
-
-    /// The first mutable put enables swaps, and from then on every stage includes them.
-    pub(super) fn enable_swaps(&mut self) {
-        self.until("a mutable put", |nemesis| {
-            nemesis.run(&["put", "mutable", "0", "--mutable"], &nemesis.everywhere()).is_some()
-        });
-        self.has_swaps = true;
     }
 
     /// Stops each seat gracefully and starts it again. A node that leaves ends its own sessions at once.

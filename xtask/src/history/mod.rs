@@ -1,4 +1,4 @@
-//! Earlier releases, built from the project's history, for upgrade tests.
+//! The previous release, built from the project's history, for upgrade tests.
 
 pub mod future;
 
@@ -9,55 +9,28 @@ use std::time::SystemTime;
 
 use crate::files::failed;
 use crate::package;
-use crate::run::{DEPENDENCY_PROFILE, cargo_command, command, git, root, run, target};
+use crate::run::{DEPENDENCY_PROFILE, cargo_command, command, git, run, target};
 use crate::tools::setup;
 
-/// The previous release. Its own tests must pass, and upgrade tests mix its nodes and tabs with today's.
-pub const PREVIOUS: &str = "9b4f515e555ae8370ba2cdd5457edb5377a653c6";
+/// The previous release. Upgrade tests mix its nodes and tabs with today's.
+pub const PREVIOUS: &str = "f597ab10796770f31559d7d4a8682a4d2c27b25d";
 
-/// The last release of the previous protocol version. Its clusters have an upgrade to finish.
-pub const PREVIOUS_PROTOCOL: &str = "50c40b7ee9d5463aee67ee32d5c195b6c45477a9";
-
-/// The releases that can hold seats beside today's. CI builds the binary and the package for tabs of each.
-pub const COMPATIBLE: [&str; 2] = [PREVIOUS, PREVIOUS_PROTOCOL];
-
-/// The release before the previous one, whose own tests run in the long tier.
-pub(crate) const OLDER: &str = PREVIOUS_PROTOCOL;
-
-/// The last release without mutable keys and TTL sessions. It speaks versions 6 and 7.
-pub const BEFORE_SWAPS: &str = "32a7b04ebd700614db423a985c4b1e5f3f5388fb";
-
-/// The variable that makes tests take their scripts from another release's tree.
-pub(crate) const SCRIPTS_VARIABLE: &str = "PAXOSKV_TEST_SCRIPTS";
-
-/// The path of a test script, given from the project's root. `PAXOSKV_TEST_SCRIPTS` names another root.
-pub fn script(path: &str) -> String {
-    let root = std::env::var_os(SCRIPTS_VARIABLE).map_or_else(|| root().to_owned(), PathBuf::from);
-    root.join(path).display().to_string()
-}
-
-/// The binary of a commit, for a test.
+/// The binary of the previous release, for a test.
 ///
 /// # Panics
 ///
 /// It has not been built.
-pub fn program(commit: &str) -> PathBuf {
-    let program = program_path(commit);
-    let part = if COMPATIBLE.contains(&commit) { "build/previous" } else { "build/old-releases" };
-    assert!(program.exists(), "there is no binary of {commit:.8}: run `cargo xtask test {part}`");
+pub fn program() -> PathBuf {
+    let program = program_path();
+    assert!(program.exists(), "there is no binary of {PREVIOUS:.8}: run `cargo xtask test build/previous`");
     program
 }
 
-/// Builds the binaries that CI needs.
+/// Builds the binary of the previous release, with WebSocket links only, unless it exists.
 pub(crate) fn build_programs() -> Result<(), String> {
-    COMPATIBLE.into_iter().try_for_each(build_program)
-}
-
-/// Builds the binary of a commit, with WebSocket links only, unless it exists.
-fn build_program(commit: &str) -> Result<(), String> {
-    let program = program_path(commit);
+    let program = program_path();
     if !program.exists() {
-        let source = check_out(commit)?;
+        let source = check_out(PREVIOUS)?;
         force_rebuild(&source.join("node/src/main.rs"))?;
         run(&mut build_command(&source))?;
         // A copy keeps Cargo's own file, and the rename never exposes half a binary.
@@ -68,47 +41,28 @@ fn build_program(commit: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Where the binary of a commit is once it has been built.
-fn program_path(commit: &str) -> PathBuf {
-    folder().join(commit).join("paxoskv")
+fn program_path() -> PathBuf {
+    folder().join(PREVIOUS).join("paxoskv")
 }
 
-/// Where the npm package of a commit is once it has been built. It has only the entry for tabs.
-pub fn package_folder(commit: &str) -> PathBuf {
-    folder().join(commit).join("pkg")
+/// Where the npm package of the previous release is once it has been built. It has only the entry for tabs.
+pub fn package_folder() -> PathBuf {
+    folder().join(PREVIOUS).join("pkg")
 }
 
-/// Builds the npm packages that CI needs.
+/// Where its package with `paxoskv/webrtc` is once it has been built.
+pub fn rooms_folder() -> PathBuf {
+    folder().join(PREVIOUS).join("rooms")
+}
+
+/// Builds both packages of the previous release, unless they exist.
 pub(crate) fn build_packages() -> Result<(), String> {
-    COMPATIBLE.into_iter().try_for_each(package)
-}
-
-/// Builds the npm package of a commit, unless it exists.
-fn package(commit: &str) -> Result<(), String> {
-    if package_folder(commit).join("paxoskv_bg.wasm").exists() {
-        return Ok(());
+    for (package, entry) in [(package_folder(), ""), (rooms_folder(), "webrtc")] {
+        if !package.join(entry).join("paxoskv_bg.wasm").exists() {
+            package_from(&check_out(PREVIOUS)?, &package, entry)?;
+        }
     }
-    package_from(&check_out(commit)?, &package_folder(commit), "")
-}
-
-/// Where a commit's package with `paxoskv/webrtc` is once it has been built.
-pub fn rooms_folder(commit: &str) -> PathBuf {
-    folder().join(commit).join("rooms")
-}
-
-/// Builds that package, unless it exists.
-fn rooms(commit: &str) -> Result<(), String> {
-    if rooms_folder(commit).join("webrtc/paxoskv_bg.wasm").exists() {
-        return Ok(());
-    }
-    package_from(&check_out(commit)?, &rooms_folder(commit), "webrtc")
-}
-
-/// Builds what only the long tier needs.
-pub(crate) fn build_old_releases() -> Result<(), String> {
-    build_program(BEFORE_SWAPS)?;
-    package(BEFORE_SWAPS)?;
-    rooms(PREVIOUS)
+    Ok(())
 }
 
 /// Builds one entry from a copy of the project. That for tabs has the empty name.
@@ -127,7 +81,7 @@ fn package_from(source: &Path, package: &Path, entry: &str) -> Result<(), String
 }
 
 /// Cargo also reads the configuration of the enclosing project, and would join the compiler flags of both.
-pub(crate) fn remove_cargo_configuration(source: &Path) {
+fn remove_cargo_configuration(source: &Path) {
     fs::remove_dir_all(source.join(".cargo")).ok();
 }
 
@@ -204,19 +158,6 @@ fn build_command(source: &Path) -> Command {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// Otherwise the upgrade tests would not mix the two newest versions.
-    #[test]
-    fn previous_protocol_is_one_version_behind() {
-        const FILE: &str = "core/src/wire/mod.rs";
-        let version = |source: String| -> u32 {
-            source.split_once("const PROTOCOL: u32 = ").unwrap().1.split(';').next().unwrap().parse().unwrap()
-        };
-        // A shallow clone lacks the commit, which the upgrade tests report.
-        if let Some(old) = crate::run::output(git().args(["show", &format!("{PREVIOUS_PROTOCOL}:{FILE}")])) {
-            assert_eq!(version(old) + 1, version(fs::read_to_string(root().join(FILE)).unwrap()));
-        }
-    }
 
     #[test]
     fn only_the_workspace_version_is_tagged() {

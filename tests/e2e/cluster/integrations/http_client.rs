@@ -13,8 +13,8 @@ fn start(scenario: &str, cluster: &Cluster, mut given: Json) -> Shell {
     given["nodes"] = json!([1, 2, 3].map(node));
     given["directory"] = json!(cluster.folder());
     let trust = format!("NODE_EXTRA_CA_CERTS={}", given["ca"].as_str().unwrap_or_default());
-    let script = xtask::history::script("tests/e2e/cluster/integrations/http_client/main.mjs");
-    let arguments = [&trust, "node", "--experimental-websocket", &script, scenario, &given.to_string()];
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster/integrations/http_client/main.mjs");
+    let arguments = [&trust, "node", "--experimental-websocket", script, scenario, &given.to_string()];
     Shell::start_by(&instead(Path::new("env")), &arguments)
 }
 

@@ -3,6 +3,7 @@
 mod backups;
 mod content;
 mod credentials;
+pub(crate) mod finishing;
 mod fixtures;
 mod instances;
 mod locks;

@@ -1,18 +1,14 @@
-//! Copies of an upgraded seat, beside seats of an earlier release.
-
-use std::path::Path;
+//! Copies of an upgraded seat, beside seats of the previous release.
 
 use paxoskv_harness::processes::{Signal, program};
+use xtask::history;
 
 use crate::membership::refusals::copy_folder;
-use crate::upgrade::seats::{of_before, with_each_release};
+use crate::upgrade::seats::of_before;
 
 #[test]
 fn copies_that_both_voted_stop_beside_older_seats() {
-    with_each_release(assert_copies_stop);
-}
-
-fn assert_copies_stop(before: &Path) {
+    let before = &*history::program();
     for upgraded in [&[2][..], &[2, 3]] {
         let mut cluster = of_before(before);
         for &seat in upgraded {

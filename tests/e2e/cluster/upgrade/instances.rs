@@ -4,7 +4,7 @@ use std::path::Path;
 
 use paxoskv_harness::processes::{Cluster, Holder, Process, Signal, instead, program, until};
 use serde_json::Value as Json;
-use xtask::history::{self, PREVIOUS};
+use xtask::history;
 
 use crate::http::sessions::at;
 use crate::upgrade::seats::GRACE;
@@ -54,7 +54,7 @@ pub(crate) fn stores(cluster: &Cluster) -> Vec<String> {
 
 #[test]
 fn instances_are_upgraded_one_by_one_and_one_goes_back() {
-    let (before, cluster) = (history::program(PREVIOUS), Cluster::new(&GRACE));
+    let (before, cluster) = (history::program(), Cluster::new(&GRACE));
     let (new, old) = (program(), before.as_path());
     let mut instances = [1, 2, 3].map(|number| start(&cluster, 3, number, old));
     wait_until_ready(&cluster, 3);
@@ -76,7 +76,7 @@ fn instances_are_upgraded_one_by_one_and_one_goes_back() {
 /// An instance with an empty directory joins as a spare, and gets the seat of the one that leaves.
 #[test]
 fn seats_pass_between_instances_of_two_releases() {
-    let before = history::program(PREVIOUS);
+    let before = history::program();
     for (seated, spare) in [(before.as_path(), program()), (program(), &before)] {
         let cluster = Cluster::new(&GRACE);
         let instances = [1, 2, 3].map(|number| start(&cluster, 3, number, seated));

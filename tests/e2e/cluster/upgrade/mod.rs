@@ -1,8 +1,8 @@
-//! Upgrades from earlier releases.
+//! Today's nodes beside those of the previous release.
 
 mod copies;
-mod finishing;
 pub(crate) mod instances;
+mod marked;
+mod reports;
 mod seats;
-mod skipping;
 mod ttl;

@@ -4,22 +4,14 @@ use std::path::Path;
 
 use paxoskv_harness::history::judge;
 use paxoskv_harness::processes::{Cluster, Holder, Process, Signal, instead, program, until};
-use xtask::history::{self, COMPATIBLE};
+use xtask::history;
 
 use crate::faults::kill::{length, load};
 
 /// A holder gives its lock up after half of this without an answer. A busy machine can stall for the default's half.
 pub(super) const GRACE: [&str; 2] = ["--session-grace", "20s"];
 
-/// Runs a test with the binary of each earlier release that can hold seats beside today's.
-pub(super) fn with_each_release(test: fn(&Path)) {
-    for commit in COMPATIBLE {
-        println!("with {commit:.8}");
-        test(&history::program(commit));
-    }
-}
-
-/// Three seats that run the binary of an earlier release.
+/// Three seats that run the binary of the previous release.
 pub(crate) fn of_before(before: &Path) -> Cluster {
     let mut cluster = Cluster::new(&GRACE);
     for seat in 1..=3 {
@@ -38,10 +30,7 @@ pub(super) fn restart(cluster: &mut Cluster, seat: u8, program: &Path) {
 
 #[test]
 fn seats_are_upgraded_one_by_one_and_one_goes_back() {
-    with_each_release(assert_rolling_upgrade);
-}
-
-fn assert_rolling_upgrade(before: &Path) {
+    let before = &*history::program();
     let mut cluster = of_before(before);
     let file = cluster.folder().join("history");
     let load = load(&cluster, &file, "--keys 5 --gets 40 --erases 10 --clients 8");
@@ -71,14 +60,9 @@ fn assert_rolling_upgrade(before: &Path) {
     cluster.unharmed();
 }
 
-/// A restored cluster starts with a finished upgrade, so going back to the previous protocol version takes that
-/// release's own `restore`.
 #[test]
 fn the_previous_release_restores_a_backup_of_this_one() {
-    with_each_release(assert_restores_backup);
-}
-
-fn assert_restores_backup(before: &Path) {
+    let before = &*history::program();
     let mut cluster = Cluster::up(&[]);
     cluster.run(1, &["put", "kept", "1"]).done();
     let file = cluster.folder().join("backup").display().to_string();
@@ -93,10 +77,7 @@ fn assert_restores_backup(before: &Path) {
 
 #[test]
 fn a_store_that_is_taken_out_ends_its_node_whatever_the_others_speak() {
-    with_each_release(assert_replaced_node_exits);
-}
-
-fn assert_replaced_node_exits(before: &Path) {
+    let before = &*history::program();
     for (seats, others) in [(program(), before), (before, program())] {
         let mut cluster = of_before(before);
         for (seat, program) in [(1, others), (2, others), (3, seats)] {

@@ -1,20 +1,15 @@
-//! Mutable keys and TTL locks in clusters that an earlier release has bootstrapped.
-
-use std::path::Path;
+//! Mutable keys and TTL locks in clusters that the previous release has bootstrapped.
 
 use paxoskv_harness::processes::{Cluster, Signal, program};
-use xtask::history::{self, PREVIOUS};
+use xtask::history;
 
 use crate::cli::swaps::cli;
 use crate::http::sessions::{at, session_of};
-use crate::upgrade::seats::{of_before, restart, with_each_release};
+use crate::upgrade::seats::{of_before, restart};
 
 #[test]
 fn revisions_and_ttl_locks_survive_an_upgrade_and_a_downgrade() {
-    with_each_release(assert_revisions_and_ttl_locks_survive);
-}
-
-fn assert_revisions_and_ttl_locks_survive(before: &Path) {
+    let before = &*history::program();
     let mut cluster = of_before(before);
     cli(&cluster, 1, "set k 0").done();
     let session = session_of(&at(&cluster, 1, "POST /v1/locks/kept?ttl=10m"));
@@ -41,10 +36,7 @@ fn assert_revisions_and_ttl_locks_survive(before: &Path) {
 
 #[test]
 fn shared_locks_stay_held_through_an_upgrade_and_a_downgrade() {
-    with_each_release(assert_shared_locks_stay_held);
-}
-
-fn assert_shared_locks_stay_held(before: &Path) {
+    let before = &*history::program();
     let mut cluster = of_before(before);
     let mut tokens = Vec::new();
     let mut take = |cluster: &Cluster, seat, options: &str| {
@@ -90,7 +82,7 @@ fn assert_shared_locks_stay_held(before: &Path) {
 #[test]
 fn a_counting_lock_stays_full_through_an_upgrade_and_a_downgrade() {
     const TAKE: &str = "POST /v1/locks/pool?limit=2&ttl=10m&wait=30s";
-    let before = history::program(PREVIOUS);
+    let before = history::program();
     let mut cluster = of_before(&before);
     let mut holders = [1, 2].map(|seat| at(&cluster, seat, TAKE).is(200));
     for program in [program(), &before] {

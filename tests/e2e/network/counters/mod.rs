@@ -13,7 +13,7 @@ use std::path::Path;
 
 use paxoskv_harness::processes::{Printed, Shell, instead, program, run, until};
 use serde_json::Value as Json;
-use xtask::history::{self, PREVIOUS};
+use xtask::history;
 
 use crate::nemesis::{Nemesis, address, number};
 
@@ -31,11 +31,10 @@ fn counters_are_exact_and_lock_holders_never_overlap() {
         return rust_client::run(&secret_file, &addresses());
     }
     let seed = number("PAXOSKV_TEST_SEED").unwrap_or(1);
-    let mut nemesis = Nemesis::new(seed, &history::program(PREVIOUS));
+    let mut nemesis = Nemesis::new(seed, &history::program());
     // The clients are beside seat 2, which forwards their writes and gets shared votes.
     let _delays = (seed % 2 == 1).then(|| nemesis.spread_over_regions(|machine| machine % 3));
     nemesis.grow(3);
-    nemesis.enable_swaps();
     let rust = start_rust_client(&nemesis);
     rust.until("an increment", |printed| events(printed, "won").next());
     nemesis.stage("rolling upgrade", |nemesis| nemesis.upgrade(program()));

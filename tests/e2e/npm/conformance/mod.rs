@@ -47,11 +47,7 @@ fn workerd() {
 
 #[test]
 fn node_instances() {
-    // An earlier release's suite can lack this surface.
-    let adapter = xtask::history::script("tests/conformance/surfaces/instances.mjs");
-    if std::env::var_os("PAXOSKV_TEST_SCRIPTS").is_none() || std::fs::exists(adapter).unwrap() {
-        run("/node", None);
-    }
+    run("/node", None);
 }
 
 fn tabs(kind: Kind) {
@@ -97,7 +93,8 @@ fn run(surface: &str, browser: Option<Kind>) {
         "origin": browser.as_ref().map(|_| origin),
     });
     let mut interpreter = crate::support::bounded::bounded(&Command::new("node"))
-        .args([xtask::history::script("tests/conformance/run.mjs"), setup.to_string()])
+        .arg(xtask::run::root().join("tests/conformance/run.mjs"))
+        .arg(setup.to_string())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()

@@ -20,7 +20,8 @@ fn webrtc(kind: Kind) {
     let grace = &long_grace()["sessionGrace"];
     let setup =
         json!({ "surface": "/webrtc", "relay": RELAY, "grace": grace, "origin": "http://127.0.0.1:8000" });
-    let words = ["node", &xtask::history::script("tests/conformance/run.mjs"), &setup.to_string()];
+    let script = xtask::run::root().join("tests/conformance/run.mjs");
+    let words = ["node", script.to_str().unwrap(), &setup.to_string()];
     let mut node = bounded(&command(&lab.network, machine, &words));
     let mut interpreter = node.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     for line in BufReader::new(interpreter.stdout.take().unwrap()).lines() {

@@ -196,31 +196,48 @@ fn only_the_put_over_the_quota_fails() {
     );
 }
 
-/// The parts of CI that build other releases select tests by this module's name.
+/// An early release stored a `session` of `null` or `false` as the key's owner.
+#[test]
+fn a_stored_key_with_an_empty_owner_has_none() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
+    let tab = browser.tab(&site);
+    tab.run(
+        "const request = indexedDB.open('paxoskv-lite/demo');
+         request.onupgradeneeded = () => {
+             const store = request.result.createObjectStore('keys');
+             for (const owner of [null, false]) {
+                 store.put({ value: 1, erasable: true, owner, generation: 0 }, ['key', String(owner)]);
+             }
+         };
+         await new Promise((opened) => (request.onsuccess = opened));
+         request.result.close();
+         window.cluster = await (await import('/pkg/lite.js')).join('demo')",
+    );
+    for key in ["null", "false"] {
+        tab.run_with("window.key = given", json!(key));
+        expect(
+            &tab,
+            &[
+                ("(await cluster.get(key)).value", json!(1)),
+                ("(await cluster.put(key, 2)).value", json!(1)),
+                ("(await until(cluster.watch(key), Boolean)).value", json!(1)),
+                ("cluster.erase(key)", json!(true)),
+            ],
+        );
+    }
+}
+
+/// These need the package of the previous release.
 mod versions {
-    use super::{Browser, Kind, LEAD, Site, expect, json};
+    use super::{Browser, Kind, LEAD, Site, json};
 
     #[test]
-    fn works_beside_a_tab_without_swaps() {
+    fn works_beside_a_tab_of_the_previous_release() {
         let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
         let [old, new] = browser.tabs(&site);
         let join = "window.cluster = await (await import(given)).join('demo')";
-        old.run_with(join, json!("/before-swaps/lite.js"));
+        old.run_with(join, json!("/before/lite.js"));
         new.run_with(join, json!("/pkg/lite.js"));
-        for session in ["null", "false"] {
-            let thrown =
-                old.throws(&format!("await cluster.put('k', 1, {{ session: {session}, erasable: true }})"));
-            assert!(thrown.message.starts_with("TypeError"), "{thrown}");
-            expect(
-                &new,
-                &[
-                    ("(await cluster.get('k')).value", json!(1)),
-                    ("(await cluster.put('k', 2)).value", json!(1)),
-                    ("(await until(cluster.watch('k'), Boolean)).value", json!(1)),
-                    ("cluster.erase('k')", json!(true)),
-                ],
-            );
-        }
         for (token, (leader, other)) in [(&new, &old), (&old, &new)].into_iter().enumerate() {
             assert_eq!(leader.get("address"), json!(null));
             leader.run(LEAD);
@@ -240,7 +257,7 @@ mod versions {
         // The released code also opens a database that today's code created.
         new.run("await (await (await import('/pkg/lite.js')).join('new')).put('k', 1, { session: null })");
         assert_eq!(
-            old.run("return (await (await import('/before-swaps/lite.js')).join('new')).get('k')")["value"],
+            old.run("return (await (await import('/before/lite.js')).join('new')).get('k')")["value"],
             1
         );
     }
