@@ -6,10 +6,15 @@ use wasm_bindgen_cli_support::Bindgen;
 
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let (module, directory, name, keeps_names) = match &arguments[..] {
-        [module, directory, name] => (module, directory, name, false),
-        [module, directory, name, option] if option == "--keep-names" => (module, directory, name, true),
-        _ => bail!("usage: paxoskv-bindgen MODULE DIRECTORY NAME [--keep-names]"),
+    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    let (arguments, removes_names) = match arguments.strip_suffix(&["--remove-name-section"]) {
+        Some(others) => (others, true),
+        None => (&arguments[..], false),
+    };
+    let ["--target=web", "--remove-producers-section", module, "--out-dir", directory, "--out-name", name] =
+        arguments
+    else {
+        bail!("this takes only the arguments of `wasm-bindgen` that xtask passes, in that order");
     };
     Bindgen::new()
         .web(true)?
@@ -17,7 +22,7 @@ fn main() -> Result<()> {
         .out_name(name)
         .typescript(true)
         .omit_default_module_path(false)
-        .remove_name_section(!keeps_names)
+        .remove_name_section(removes_names)
         .remove_producers_section(true)
         .generate(directory)
 }

@@ -6,8 +6,8 @@ use std::process::Command;
 
 use super::wasm_opt;
 use crate::run::{cargo_command, command, run, target};
-use crate::tools::installed;
 use crate::tools::setup::WASM;
+use crate::tools::{WASM_BINDGEN, installed};
 
 /// LLVM options that shrink the download.
 const SMALL_CODE: &[&str] = &[
@@ -65,17 +65,28 @@ fn shorter_paths() -> Vec<String> {
 /// Writes `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm` to a directory. The names of functions are removed, because they
 /// would make the download half as large again.
 pub(crate) fn bind(module: &Path, directory: &Path, name: &str) -> Result<(), String> {
-    run(command(bindgen()?).args([module, directory]).arg(name))
+    run(bindgen_command(module, directory, name)?.arg("--remove-name-section"))
 }
 
 /// Like [`bind`], but `wasm-opt` shrinks the module. It needs the names of functions, and removes them itself.
 pub(super) fn bind_and_shrink(module: &Path, directory: &Path, name: &str) -> Result<(), String> {
-    run(command(bindgen()?).args([module, directory]).args([name, "--keep-names"]))?;
+    run(&mut bindgen_command(module, directory, name)?)?;
     wasm_opt::shrink(&directory.join(format!("{name}_bg.wasm")))
 }
 
-/// Builds the generator of bindings. It has its own target directory, so that it waits for no other build.
+fn bindgen_command(module: &Path, directory: &Path, name: &str) -> Result<Command, String> {
+    let mut bindgen = command(bindgen()?);
+    bindgen.args(["--target=web", "--remove-producers-section"]).arg(module);
+    bindgen.arg("--out-dir").arg(directory).args(["--out-name", name]);
+    Ok(bindgen)
+}
+
+/// `wasm-bindgen` if it is installed. Otherwise this builds the part of it that the package needs, in a target
+/// directory of its own, so that it waits for no other build.
 pub(super) fn bindgen() -> Result<PathBuf, String> {
+    if let Some(program) = WASM_BINDGEN.find() {
+        return Ok(program);
+    }
     let directory = installed().join("bindgen");
     let build = ["build", "--locked", "--quiet", "-p", "paxoskv-bindgen", "--target-dir"];
     run(cargo_command().args(build).arg(&directory))?;
