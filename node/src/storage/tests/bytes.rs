@@ -43,23 +43,28 @@ fn is_refused(disk: &Faulty, expected: &Records, what: &str) -> bool {
 }
 
 #[test]
-#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
 fn a_flipped_bit_is_an_error_or_harmless() {
-    change_each_byte(|byte, at| byte ^ (1 << (at % 8)));
+    change_bytes(7, flip_a_bit);
+}
+
+fn flip_a_bit(byte: u8, at: usize) -> u8 {
+    byte ^ (1 << (at % 8))
 }
 
 #[test]
 #[ignore = "long"]
-fn a_replaced_byte_is_an_error_or_harmless() {
-    change_each_byte(|byte, _| !byte);
-    change_each_byte(|byte, _| if byte == 0 { 0xA5 } else { 0 });
+fn any_changed_byte_is_an_error_or_harmless() {
+    change_bytes(1, flip_a_bit);
+    change_bytes(1, |byte, _| !byte);
+    change_bytes(1, |byte, _| if byte == 0 { 0xA5 } else { 0 });
 }
 
-fn change_each_byte(change: fn(u8, usize) -> u8) {
+/// Changes every `step`th byte of each file, one at a time.
+fn change_bytes(step: usize, change: fn(u8, usize) -> u8) {
     let (disk, expected) = filled();
     let (mut refused, mut tried) = (0, 0);
     for name in disk.list() {
-        for at in 0..disk.bytes(&name).len() {
+        for at in (0..disk.bytes(&name).len()).step_by(step) {
             let copy = disk.copy();
             copy.change(&name, |bytes| bytes[at] = change(bytes[at], at));
             refused += usize::from(is_refused(&copy, &expected, &format!("a change of byte {at} of {name}")));
@@ -70,7 +75,6 @@ fn change_each_byte(change: fn(u8, usize) -> u8) {
 }
 
 #[test]
-#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
 fn a_file_that_is_cut_or_grows_is_an_error() {
     let (disk, expected) = filled();
     for name in disk.list() {

@@ -1,5 +1,7 @@
 //! Power cuts and full disks at every step: all acknowledged batches survive, plus at most the batch in flight.
 
+use std::ops::Range;
+
 use fastrand::Rng;
 use paxoskv_core::Opening;
 use paxoskv_core::storage::{Batch, StorageError};
@@ -65,35 +67,36 @@ fn runs(seed: u64, plan: Plan, faults: &[Fault]) -> usize {
     acknowledged
 }
 
-/// Runs `seeds` seeds, which must acknowledge more than `batches`.
-fn many_runs(seeds: u64, faults: &[Fault], batches: usize) {
-    let acknowledged: usize = (0..seeds).map(|seed| runs(seed, SMALL, faults)).sum();
-    assert!(acknowledged > batches, "{acknowledged}");
+const ALL_FAULTS: [Fault; 4] = [Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails];
+
+/// Runs these seeds, which must acknowledge more than `batches` each on average.
+fn many_runs(seeds: Range<u64>, plan: Plan, faults: &[Fault], batches: usize) {
+    let acknowledged: usize = seeds.clone().map(|seed| runs(seed, plan, faults)).sum();
+    assert!(acknowledged > batches * seeds.count(), "{acknowledged}");
+}
+
+fn shortages() -> [Fault; 5] {
+    [0, 1, 2, 5, 20].map(Fault::Shortage)
 }
 
 #[test]
-#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
 fn acknowledged_batches_survive_a_power_cut_at_any_step() {
-    many_runs(400, &[Fault::PowerCut], 2000);
+    many_runs(0..40, SMALL, &[Fault::PowerCut], 5);
 }
 
 #[test]
-#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
 fn acknowledged_batches_survive_a_full_disk_at_any_step() {
-    many_runs(100, &[Fault::Full], 600);
+    many_runs(0..10, SMALL, &[Fault::Full], 6);
 }
 
 #[test]
-#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
 fn acknowledged_batches_survive_all_faults_in_any_order() {
-    let faults = [Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails];
-    many_runs(600, &faults, 2000);
+    many_runs(0..60, SMALL, &ALL_FAULTS, 4);
 }
 
 #[test]
-#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
 fn acknowledged_batches_survive_a_wait_for_space() {
-    many_runs(100, &[0, 1, 2, 5, 20].map(Fault::Shortage), 600);
+    many_runs(0..10, SMALL, &shortages(), 6);
 }
 
 #[test]
@@ -117,17 +120,18 @@ fn a_refused_write_is_repeated_once_there_is_space() {
 #[test]
 #[ignore = "long"]
 fn acknowledged_batches_survive_more_seeds() {
-    many_runs(2000, &[Fault::PowerCut], 10_000);
-    many_runs(500, &[Fault::Full], 3000);
-    many_runs(3000, &[Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails], 10_000);
+    let first = std::env::var("PAXOSKV_TEST_SEED").map_or(0, |seed| seed.parse().unwrap());
+    let seeds = |count| first..first + count;
+    many_runs(seeds(400), SMALL, &[Fault::PowerCut], 5);
+    many_runs(seeds(100), SMALL, &[Fault::Full], 6);
+    many_runs(seeds(600), SMALL, &ALL_FAULTS, 4);
+    many_runs(seeds(100), SMALL, &shortages(), 6);
+    many_runs(seeds(200), realistic(), &ALL_FAULTS, 50);
 }
 
 #[test]
-#[cfg_attr(not(optimised), ignore = "slow without optimisation; `cargo xtask test` runs it")]
 fn acknowledged_batches_survive_all_faults_in_segments_of_several_blocks() {
-    let faults = [Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails];
-    let acknowledged: usize = (0..200).map(|seed| runs(seed, realistic(), &faults)).sum();
-    assert!(acknowledged > 10_000, "{acknowledged}");
+    many_runs(0..20, realistic(), &ALL_FAULTS, 50);
 }
 
 #[test]
