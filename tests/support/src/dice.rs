@@ -6,10 +6,17 @@
 use std::cell::{RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::future::poll_fn;
+use std::ops::Range;
 use std::rc::Rc;
 
 use futures::FutureExt;
 use futures::future::LocalBoxFuture;
+
+/// The seeds of a long test. They start at `PAXOSKV_TEST_SEED`, which the long tier takes from the commit.
+pub fn seeds_of_commit(count: u64) -> Range<u64> {
+    let first = std::env::var("PAXOSKV_TEST_SEED").map_or(0, |seed| seed.parse().unwrap());
+    first..first + count
+}
 
 /// A seeded random number generator.
 pub struct Dice(fastrand::Rng);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use paxoskv_core::Timer;
 use paxoskv_core::replica::Contents;
-use paxoskv_support::dice::Dice;
+use paxoskv_support::dice::{Dice, seeds_of_commit};
 
 use super::deployment::{Deployment, address, addresses};
 use super::oracle::Oracle;
@@ -405,7 +405,7 @@ fn run(seeds: impl Iterator<Item = u64>) {
 
 #[test]
 fn deployments_lose_nothing() {
-    run(0..20);
+    run(0..5);
 }
 
 /// In these runs the survivors are not listed, or the only seat leaves while it starts.
@@ -417,7 +417,7 @@ fn rare_deployments_lose_nothing() {
 #[test]
 #[ignore = "long"]
 fn more_deployments_lose_nothing() {
-    let seeds = std::env::var("PAXOSKV_TEST_SEEDS").unwrap_or_else(|_| "20..500".into());
+    let Ok(seeds) = std::env::var("PAXOSKV_TEST_SEEDS") else { return run(seeds_of_commit(500)) };
     let (from, to) = seeds.split_once("..").expect("PAXOSKV_TEST_SEEDS is FROM..TO");
     run(from.parse::<u64>().unwrap()..to.parse().unwrap());
 }

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
-use paxoskv_support::dice::Dice;
+use paxoskv_support::dice::{Dice, seeds_of_commit};
 
 use super::deployment::{Deployment, addresses};
 
@@ -131,5 +131,5 @@ fn one_cluster_is_created_and_loses_nothing() {
 #[test]
 #[ignore = "long"]
 fn more_schedules_create_one_cluster() {
-    run(40..1_000);
+    run(seeds_of_commit(1_000));
 }

@@ -36,6 +36,7 @@ fn check(cluster: &Cluster, arguments: &[&str]) {
         .arg("--config-file")
         .arg(settings)
         .args(["run", "--max-examples", "10"])
+        .args(["--seed", &std::env::var("PAXOSKV_TEST_SEED").unwrap_or_else(|_| "1".into())])
         .args(arguments)
         .current_dir(cluster.folder())
         .output()

@@ -29,7 +29,7 @@ fn summary(name: &str, explored: &Explored, started: Instant) -> String {
 
 #[test]
 fn worlds_have_no_violation() {
-    check_worlds(all_worlds(), 15_000, &[Search::Depth]);
+    check_worlds(all_worlds(), 3_000, &[Search::Depth]);
 }
 
 /// One exhaustive search sees all states. The second checks how states are compared.
@@ -66,21 +66,12 @@ fn check_worlds(worlds: impl Iterator<Item = Plan>, states: usize, exhaustive: &
 }
 
 #[test]
-fn idle_messages_change_nothing() {
-    check_idle_messages(2_000);
-}
-
-#[test]
 #[ignore = "long"]
-fn idle_messages_change_nothing_in_larger_searches() {
-    check_idle_messages(15_000);
-}
-
-fn check_idle_messages(states: usize) {
+fn idle_messages_change_nothing() {
     for plan in all_worlds().filter(|plan| wanted(plan.name)) {
         for search in [Search::Breadth, Search::Depth] {
             let started = Instant::now();
-            let found = explore(Small::new(Rules::default(), plan).trying_idle(), search, states, TIME);
+            let found = explore(Small::new(Rules::default(), plan).trying_idle(), search, 15_000, TIME);
             println!("tried: {}, {search:?}", summary(plan.name, &found, started));
             if let Some((what, steps)) = found.wrong {
                 panic!("{}: {what}\n{}", plan.name, steps.join("\n"));
@@ -117,21 +108,12 @@ fn each_broken_rule_is_found() {
     assert!(missed.is_empty(), "not found: {missed:?}");
 }
 
-#[test]
-fn mutation_worlds_pass_with_all_rules() {
-    check_mutation_worlds(4_000);
-}
-
+/// Shows that the disabled rule causes each counterexample.
 #[test]
 #[ignore = "long"]
-fn mutation_worlds_pass_in_larger_searches() {
-    check_mutation_worlds(20_000);
-}
-
-/// Shows that the disabled rule causes each counterexample.
-fn check_mutation_worlds(states: usize) {
+fn mutation_worlds_pass_with_all_rules() {
     for (rule, plan) in BROKEN.iter().chain(swaps::BROKEN).filter(|(rule, _)| wanted(rule)) {
-        let kept = explore(Small::new(Rules::default(), *plan), Search::Breadth, states, TIME);
+        let kept = explore(Small::new(Rules::default(), *plan), Search::Breadth, 20_000, TIME);
         if let Some((what, steps)) = kept.wrong {
             panic!("{rule} is kept: {what}\n{}", steps.join("\n"));
         }

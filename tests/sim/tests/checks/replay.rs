@@ -6,6 +6,7 @@ use std::ops::Range;
 use paxoskv_core::{Rule, Rules};
 use paxoskv_sim::replay::{self, Coverage, Step};
 use paxoskv_sim::sim::plan::{self, CYCLES, FORGETTING, HOT_KEYS, LATE_ANSWERS, LEASES, RESIZES, SWAPS};
+use paxoskv_support::dice::seeds_of_commit;
 
 /// How many schedules a disabled rule may survive.
 const SEEDS: u64 = 2_000;
@@ -18,7 +19,7 @@ fn runs_follow_the_specification() {
 #[test]
 #[ignore = "long"]
 fn more_runs_follow_the_specification() {
-    replay_all(600..3_000);
+    replay_all(seeds_of_commit(3_000));
 }
 
 fn replay_all(schedules: Range<u64>) {

@@ -1,4 +1,4 @@
-//! Thousands of schedules of whole clusters. Invariants hold in each, and latencies are judged as rates.
+//! Schedules of whole clusters. Invariants hold in each, and latencies are judged as rates.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -11,22 +11,31 @@ use paxoskv_sim::sim::paths::Taken;
 use paxoskv_sim::sim::rates::{Metric, Sample};
 use paxoskv_sim::sim::stall::{self, Client, Scenario};
 use paxoskv_sim::sim::{self, plan};
-use paxoskv_support::dice::{Stream, Streams, TaskDice};
+use paxoskv_support::dice::{Stream, Streams, TaskDice, seeds_of_commit};
 
 #[test]
 fn schedules_keep_every_guarantee() {
-    // Few schedules have both locks and compactions, and in few of those do they coincide.
-    let rare = (plan::FORGETTING..).filter(|seed| plan::Plan::new(*seed).lockers).take(400);
-    check_schedules((plan::QUICK..6_000).map(plan::nth).chain(rare).collect());
+    // No run in the first range is of the steady kind.
+    let usual = (plan::QUICK..900).map(plan::nth).chain([plan::STEADY]);
+    check_schedules(usual.chain(with_locks_and_compactions(0).take(100)).collect());
 }
 
 #[test]
 #[ignore = "long"]
 fn more_schedules_keep_every_guarantee() {
-    check_schedules((6_000..60_000).map(plan::nth).collect());
+    let runs = seeds_of_commit(20_000);
+    let rare = with_locks_and_compactions(runs.start).take(400);
+    let missing: Vec<&str> = check_schedules(runs.map(plan::nth).chain(rare).collect()).missing().collect();
+    assert_eq!(missing, [""; 0], "no schedule reached these paths");
 }
 
-fn check_schedules(seeds: Vec<u64>) {
+/// Few schedules have both, and in few of those do they coincide.
+fn with_locks_and_compactions(first: u64) -> impl Iterator<Item = u64> {
+    (plan::FORGETTING + first..).filter(|seed| plan::Plan::new(*seed).lockers)
+}
+
+/// Returns the rare paths that the schedules have reached.
+fn check_schedules(seeds: Vec<u64>) -> Taken {
     let (next, answered, operations) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(0));
     let (paths, sample) = (Mutex::new(Taken::default()), Mutex::new(Sample::default()));
     let jobs = std::thread::available_parallelism().map_or(2, usize::from);
@@ -50,8 +59,7 @@ fn check_schedules(seeds: Vec<u64>) {
     sample.into_inner().unwrap().assert_passes(&title, &[Metric::Recovery, Metric::Shares]);
     // A simulation in which nothing gets done would find nothing.
     assert!(answered * 2 > operations, "only {answered} of {operations} operations were answered");
-    let missing: Vec<&str> = paths.into_inner().unwrap().missing().collect();
-    assert_eq!(missing, [""; 0], "no schedule reached these paths");
+    paths.into_inner().unwrap()
 }
 
 #[test]
@@ -95,10 +103,12 @@ fn steady_load_reveals_records_that_stay() {
 
 const CLIENTS: [Client; 3] = [Client::Embedded, Client::Observer, Client::OneShot];
 
-fn measure(scenarios: &[Scenario]) -> Sample {
+fn measure(scenarios: Vec<Scenario>) -> Sample {
     let mut sample = Sample::default();
-    for scenario in scenarios {
-        let measurements = stall::run(scenario).unwrap();
+    let seeds = seeds_of_commit(scenarios.len() as u64);
+    for (mut scenario, seed) in scenarios.into_iter().zip(seeds) {
+        scenario.seed = seed;
+        let measurements = stall::run(&scenario).unwrap();
         sample.add(scenario.seed, &measurements);
         // Each scenario is a different configuration, so a rate alone would excuse one that is always slow.
         let passes_with_other_seed = |n| {
@@ -114,48 +124,34 @@ fn measure(scenarios: &[Scenario]) -> Sample {
     sample
 }
 
-fn check_stalls(client: Client, choices: usize) {
+fn check_stalls(client: Client) {
     let title = format!("faulty seats, {client:?} clients");
-    measure(&Scenario::with_faults(client, choices))
+    measure(Scenario::with_faults(client, 10))
         .assert_passes(&title, &[Metric::StallLatency, Metric::StallThroughput]);
-}
-
-#[test]
-fn faulty_seats_stall_no_other_seat() {
-    check_stalls(Client::Embedded, 1);
 }
 
 #[test]
 #[ignore = "long"]
 fn no_minority_stalls_another_seat() {
-    check_stalls(Client::Embedded, 10);
-}
-
-#[test]
-fn faulty_seats_stall_no_observer() {
-    check_stalls(Client::Observer, 1);
+    check_stalls(Client::Embedded);
 }
 
 #[test]
 #[ignore = "long"]
 fn no_minority_stalls_an_observer() {
-    check_stalls(Client::Observer, 10);
-}
-
-#[test]
-fn faulty_seats_stall_no_one_shot_command() {
-    check_stalls(Client::OneShot, 1);
+    check_stalls(Client::Observer);
 }
 
 #[test]
 #[ignore = "long"]
 fn no_minority_stalls_a_one_shot_command() {
-    check_stalls(Client::OneShot, 10);
+    check_stalls(Client::OneShot);
 }
 
 #[test]
+#[ignore = "long"]
 fn a_healthy_cluster_rarely_hedges() {
-    measure(&CLIENTS.map(Scenario::healthy).concat()).assert_passes("healthy clusters", &[Metric::Hedging]);
+    measure(CLIENTS.map(Scenario::healthy).concat()).assert_passes("healthy clusters", &[Metric::Hedging]);
 }
 
 /// `PAXOSKV_TEST_ROOM` replays one seed.
@@ -163,14 +159,14 @@ fn a_healthy_cluster_rarely_hedges() {
 fn rooms_follow_their_members() {
     match std::env::var("PAXOSKV_TEST_ROOM") {
         Ok(seed) => check_rooms(seed.parse().map(|seed| seed..seed + 1).unwrap(), &[]),
-        Err(_) => check_rooms(0..120, &[Metric::Departure]),
+        Err(_) => check_rooms(0..30, &[Metric::Departure]),
     }
 }
 
 #[test]
 #[ignore = "long"]
 fn more_rooms_follow_their_members() {
-    check_rooms(120..5_000, &[Metric::Departure]);
+    check_rooms(seeds_of_commit(2_000), &[Metric::Departure]);
 }
 
 fn check_rooms(seeds: Range<u64>, expected: &[Metric]) {

@@ -8,8 +8,8 @@
 //!
 //! Nodes run on CPUs of limited capacity, with jitter, and distant links have 50 ms of delay. One of three seats, or
 //! two of five, are frozen, cut off in one or both directions, or take 200 ms per sync. Seats, observers and one-shot
-//! observers then put, swap and get small values, and two of them may contend for one key. The faulty seats rotate
-//! between scenarios, and the long tier tries every choice in each.
+//! observers then put, swap and get small values, and two of them may contend for one key. The long tier tries
+//! every choice of faulty seats in each scenario.
 
 mod clients;
 mod hardware;
