@@ -17,8 +17,8 @@ env:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    # At night, the long tier adds about two hours on two cores.
-    timeout-minutes: 300
+    # On two cores, a run takes under 45 minutes. At night, the long tier adds about two hours.
+    timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 330 || 90 }}
     container:
       # The tests install Debian's browsers, and create network namespaces.
       image: rust:1.95-bookworm
@@ -26,7 +26,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # Upgrade tests build earlier releases.
+          # Upgrade tests build the previous release.
           fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v4

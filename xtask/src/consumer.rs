@@ -13,9 +13,6 @@ use crate::run::{cargo_command, git, root, run, target};
 
 const SOURCE: &str = "tests/compat/consumer";
 
-/// The releases whose libp2p tutorial is frozen. It needs features of libp2p that the workspace lacks.
-const FROZEN_CHATS: [&str; 2] = ["50c40b7e", "9b4f515e"];
-
 fn path(name: &str) -> PathBuf {
     target().join("consumer").join(name)
 }
@@ -70,10 +67,6 @@ pub(crate) fn build_chat() -> Result<(), String> {
         format!("{manifest}paxoskv = {{ {source},{} }}\n", dependency_options(&tutorial)?),
     )?;
     write(&to.join("src/main.rs"), blocks(&tutorial, "rust").collect::<Vec<_>>().join("\n\n"))?;
-    for release in FROZEN_CHATS {
-        let frozen = root().join(format!("tests/compat/frozen/{release}/chat.rs"));
-        copy(&frozen, &to.join(format!("src/bin/released_{release}.rs")))?;
-    }
     cargo(&to, &["build"])?;
     check_versions(&read(&from.join("Cargo.lock"))?, &read(&to.join("Cargo.lock"))?)
 }

@@ -70,9 +70,9 @@ pub fn fuzz(plan: &Plan) -> Result<(), String> {
     }))
 }
 
-/// Runs each target for a minute, with the same inputs every time.
-pub(crate) fn test() -> Result<(), String> {
-    fuzz(&Plan { seconds: 60, seed: SEED, ..Plan::default() })
+/// Runs each target for a minute.
+pub(crate) fn test(seed: u32) -> Result<(), String> {
+    fuzz(&Plan { seconds: 60, seed, ..Plan::default() })
 }
 
 /// Checks the formatting of the targets, which are a workspace of their own.

@@ -32,6 +32,15 @@ pub(crate) fn check() -> Result<(), String> {
     ])
 }
 
+/// One test of each package's lock.
+pub(crate) fn sample(program: &Path) -> Result<(), String> {
+    let tests = [
+        "test_tooz.py::test_expired_member_loses_its_lock_and_joins_again",
+        "test_patroni_store.py::test_late_renewal_and_challenger_cannot_both_win",
+    ];
+    test(program, &tests)
+}
+
 pub(crate) fn tooz(program: &Path) -> Result<(), String> {
     test(program, &["test_tooz.py"])
 }

@@ -16,17 +16,19 @@ pub const BUILD: [&str; 3] = ["build", "--target", "web"];
 /// Cargo's arguments for both applications.
 pub(crate) const PACKAGES: [&str; 2] = ["--package=rust-tabs", "--package=rust-tabs-client"];
 
+/// With a test of the bindings, dependencies get the same features as in the wasm tests, and are compiled once.
+pub(crate) const AS_IN_WASM_TESTS: [&str; 4] =
+    ["--package=paxoskv-web", "--no-default-features", "--lib", "--test=snippets"];
+
 /// Native commands leave them out, because their features would make Cargo compile the core again.
 pub(crate) const EXCLUDED: [&str; 2] = ["--exclude=rust-tabs", "--exclude=rust-tabs-client"];
 
 /// Builds each application into its `pkg`. They are unoptimised, and share the core with the wasm tests.
 pub(crate) fn build() -> Result<(), String> {
-    // With a test, dependencies get the same features as in the wasm tests.
-    let targets = ["--package=paxoskv-core", "--lib", "--test=nodes"];
     run(cargo_command()
         .args(["build", "--locked", "--profile=test", "--target", WASM])
         .args(PACKAGES)
-        .args(targets))?;
+        .args(AS_IN_WASM_TESTS))?;
     [(EXAMPLE, "rust_tabs"), (CLIENT, "rust_tabs_client")].into_iter().try_for_each(|(directory, name)| {
         let package = root().join(directory).join("pkg");
         // The snippets of an earlier build could hide a missing one.

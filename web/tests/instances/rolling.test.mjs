@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 
 import { RUNTIMES, run, settings } from "./support.mjs";
 
-const RESTARTS = Number(process.env.PAXOSKV_TEST_RESTARTS ?? 3);
+const RESTARTS = Number(process.env.PAXOSKV_TEST_RESTARTS ?? 30);
 const HUNG_DISK = fileURLToPath(new URL("../../../tests/e2e/cluster/operations/hung_disk.c", import.meta.url));
 
 /** Stalls each set of disks in turn, for each of these times. The longest outlasts an instance's `suspend_after`. */

@@ -16,9 +16,6 @@ use super::calls;
 use crate::markdown::{anchor, attributes, resolve};
 use crate::run::{all_errors, root, tracked_files};
 
-/// Copies of earlier releases. They are not checked, and their names do not count as existing.
-const FROZEN: &str = "tests/compat/frozen/";
-
 /// Pages that have to cite removed names.
 const HISTORICAL: &[&str] =
     &["CHANGELOG.md", "docs/operations/older-releases.md", "docs/operations/upgrades.md"];
@@ -59,7 +56,7 @@ impl<'a> Repository<'a> {
     fn new(files: BTreeMap<&'a str, String>) -> Self {
         let pages = files.iter().filter(|(path, _)| path.ends_with(".md"));
         let pages = pages.map(|(path, text)| (*path, Page::parse(text))).collect();
-        let is_code = |path: &str| !path.starts_with(FROZEN) && CODE.iter().any(|end| path.ends_with(end));
+        let is_code = |path: &str| CODE.iter().any(|end| path.ends_with(end));
         let code = files
             .iter()
             .filter(|(path, _)| is_code(path))
@@ -69,7 +66,7 @@ impl<'a> Repository<'a> {
 
     fn problems(&self) -> Vec<String> {
         let mut problems = Vec::new();
-        for (path, text) in self.files.iter().filter(|(path, _)| !path.starts_with(FROZEN)) {
+        for (path, text) in &self.files {
             let mut report = |line: usize, checked: Result<(), String>| {
                 problems.extend(checked.err().map(|problem| format!("{path}:{line}: {problem}")));
             };
@@ -235,7 +232,6 @@ mod tests {
             ("docs/picture.png", ""),
             ("core/src/vote.rs", "// retired() is gone.\nimpl Acceptor {\n    fn accept() {}\n}\n"),
             ("core/src/learn.rs", "impl Learner {}\n"),
-            ("tests/compat/frozen/old.rs", "fn retired() {}\n"),
             (path, text),
         ];
         Repository::new(files.into_iter().map(|(path, text)| (path, text.to_owned())).collect()).problems()
@@ -288,9 +284,8 @@ mod tests {
     }
 
     #[test]
-    fn skips_code_blocks_frozen_files_and_historical_names() {
+    fn skips_code_blocks_and_historical_names() {
         assert_eq!(problems("a.md", "```\n[a](gone.md) `gone()`\n```"), [""; 0]);
-        assert_eq!(problems("tests/compat/frozen/README.md", "[a](gone.md)"), [""; 0]);
         assert_eq!(problems("CHANGELOG.md", "`gone()`"), [""; 0]);
     }
 }

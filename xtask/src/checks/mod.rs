@@ -120,7 +120,7 @@ pub(crate) fn clippy_wasm() -> Result<(), String> {
         lint(&[&bindings, &transports, &["--tests"]]),
         // `--tests` leaves this test out. With it, the dependencies also keep their features.
         lint(&[&bindings, &transports, &["--test=nodes", "--features=paxoskv-web/webrtc,paxoskv-web/node"]]),
-        lint(&[&rust_tabs::PACKAGES, &["-p", "paxoskv-web", "--lib", "--test=frozen"]]),
+        lint(&[&rust_tabs::PACKAGES, &rust_tabs::AS_IN_WASM_TESTS]),
     ])
 }
 

@@ -8,7 +8,7 @@ pub(crate) mod tarball;
 mod wasm_opt;
 mod workerd;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 pub(crate) use compile::{bind, compile_in};
 pub(crate) use layout::{copy_all, lay_out_glue};
@@ -105,9 +105,9 @@ pub(crate) fn assemble() -> Result<(), String> {
     layout::all_entries(&folder().join("pkg"))
 }
 
-/// Checks the package's types, by the examples in strict TypeScript that a source tree has.
-pub(crate) fn check_types(tree: &Path) -> Result<(), String> {
-    run(command(NPM.need()?).args(["run", "check"]).current_dir(tree.join("web/examples/typescript")))
+/// Checks the package's types, by the examples in strict TypeScript.
+pub(crate) fn check_types() -> Result<(), String> {
+    run(command(NPM.need()?).args(["run", "check"]).current_dir(folder().join("examples/typescript")))
 }
 
 /// Installs the dependencies of the examples, which include a copy of the package, and bundles the one that is a page.

@@ -4,23 +4,19 @@
 //! |---|---|
 //! | `part`, `list` | what a part is, and all of them |
 //! | [`process`] | running a part, and measuring its CPU time |
-//! | `inputs` | whether a part's files have changed since it passed |
 //! | [`summary`] | the table of results |
-//! | `nextest`, `subsets` | building the native tests, and dividing them among the parts |
-//! | `native`, `node`, `wasm` | what the other parts do |
-//! | `released`, `repeats`, `known_failures` | the tests of earlier releases |
+//! | `nextest` | building the native tests, and running those of a tier |
+//! | `e2e`, `native`, `node`, `wasm` | what the parts do |
+//! | `seed` | the long tier's seed |
 
-mod inputs;
-mod known_failures;
+mod e2e;
 mod list;
 mod native;
 mod nextest;
 mod node;
 mod part;
 pub mod process;
-mod released;
-mod repeats;
-mod subsets;
+mod seed;
 pub mod summary;
 mod wasm;
 
@@ -37,7 +33,7 @@ use crate::tools::needs;
 /// What to run.
 #[derive(clap::Args, Default)]
 pub struct Options {
-    /// Parts or groups to run, with the builds that they need [default: all except the group `long`]
+    /// Parts or groups to run, with the builds that they need [default: those of CI]
     pub parts: Vec<String>,
     /// Leave out this part or group. `--except build` uses the builds of an earlier run, even if they are out of date.
     #[arg(long, value_name = "PART")]
@@ -45,9 +41,6 @@ pub struct Options {
     /// Add the group `long`.
     #[arg(long)]
     pub long: bool,
-    /// Skip a part whose files have not changed since it last passed.
-    #[arg(long)]
-    pub changed: bool,
 }
 
 /// Runs the parts that the options select.
@@ -57,19 +50,14 @@ pub struct Options {
 /// The options are invalid. Failed tests are in the summary.
 pub fn test(options: &Options) -> Result<Summary, String> {
     let is_ci = std::env::var("CI").is_ok_and(|ci| ci.eq_ignore_ascii_case("true") || ci == "1");
-    if options.changed && is_ci {
-        return Err("CI runs every part: leave out --changed, or unset CI".into());
-    }
     let (all, started) = (list::all(), Instant::now());
-    let (unchanged, wanted): (Vec<&Part>, Vec<&Part>) =
-        select(&all, options)?.into_iter().partition(|part| options.changed && inputs::has_passed(part));
-    let mut parts = with_builds(&all, &wanted);
+    let mut parts = with_builds(&all, &select(&all, options)?);
     parts.retain(|part| !options.except.iter().any(|name| part.is_in(name)));
 
-    let digests: Vec<_> = parts.iter().map(|part| inputs::digest(part)).collect();
-    let runner = process::Runner::new()?;
+    let seed = parts.iter().any(|part| part.is_in("long")).then(seed::current).transpose()?;
+    let runner = process::Runner::new(seed)?;
     let ready = OnceLock::new();
-    let mut rows = std::thread::scope(|scope| {
+    let rows = std::thread::scope(|scope| {
         scope.spawn(|| {
             ready.get_or_init(|| {
                 needs::provide(&parts.iter().map(|part| &part.needs[..]).collect::<Vec<_>>())
@@ -83,17 +71,10 @@ pub fn test(options: &Options) -> Result<Summary, String> {
                 return Row::not_run(part.name, Outcome::lacking(missing, is_ci));
             }
             println!("\n=== {} starts at {} s", part.name, started.elapsed().as_secs());
-            let row = runner.run(part);
-            // A pass on the builds of an earlier run says nothing about today's files.
-            let is_current =
-                with_builds(&all, &[part]).iter().all(|build| position(&parts, build.name).is_some());
-            let has_passed = is_current && row.outcome == Outcome::Passed;
-            inputs::record(part, digests[at].as_deref().filter(|_| has_passed));
-            row
+            runner.run(part)
         })
     });
-    rows.extend(unchanged.iter().map(|part| Row::not_run(part.name, Outcome::Unchanged)));
-    Ok(Summary { rows, time: started.elapsed() })
+    Ok(Summary { rows, time: started.elapsed(), seed })
 }
 
 /// The names of all parts, one per line.
@@ -110,8 +91,8 @@ fn select<'a>(all: &'a [Part], options: &Options) -> Result<Vec<&'a Part>, Strin
     }
     let is_wanted = |part: &&Part| {
         let is_in = |names: &[String]| names.iter().any(|name| part.is_in(name));
-        let is_implied =
-            if part.is_in("long") { options.long } else { options.parts.is_empty() && !part.is_in("build") };
+        let is_in_ci = !["build", "compare", "long"].iter().any(|group| part.is_in(group));
+        let is_implied = (is_in_ci && options.parts.is_empty()) || (options.long && part.is_in("long"));
         (is_implied || is_in(&options.parts)) && !is_in(&options.except)
     };
     Ok(all.iter().filter(is_wanted).collect())
@@ -169,7 +150,9 @@ mod tests {
         let has_webkit = |names, long| selected(names, long).unwrap().contains(&"long/webkit");
         assert!(!has_webkit(&[], false) && !has_webkit(&["npm"], false));
         assert!(has_webkit(&["long"], false) && has_webkit(&["long/webkit"], false));
-        assert_eq!(selected(&[], true).unwrap().len(), list::all().len());
+        let mut left_out = list::all();
+        left_out.retain(|part| !selected(&[], true).unwrap().contains(&part.name));
+        assert!(left_out.iter().all(|part| part.is_in("compare")));
     }
 
     #[test]
@@ -183,7 +166,7 @@ mod tests {
     #[test]
     fn an_unknown_name_lists_the_parts() {
         let error = selected(&["native", "clust"], false).unwrap_err();
-        assert!(error.contains("\"clust\"") && error.contains("cluster/upgrade"), "{error}");
+        assert!(error.contains("\"clust\"") && error.contains("e2e/cluster"), "{error}");
     }
 
     /// Otherwise a queue could wait for ever.

@@ -1,11 +1,13 @@
 //! The native tests outside `tests/e2e`.
 
 use super::nextest::{self, Tier};
-use super::subsets::Subset;
 use crate::run::{all_errors, cargo_command, command, optimising, run_all, run_tests};
 
 /// Examples that serve until they are killed. All others are run, and must succeed.
 const SERVERS: &[&str] = &["echo", "job", "scheduler", "service"];
+
+const SIMULATION: &str = "package(paxoskv-sim) - binary(instructions)";
+const OTHERS: &str = "(all() - package(paxoskv-sim) - package(paxoskv-e2e))";
 
 /// `cargo xtask quick`: the core's unit tests, its scripted tests and some schedules.
 ///
@@ -38,20 +40,25 @@ pub(super) fn cargo_test() -> Result<(), String> {
 
 /// The examples, and the tests that no other part runs.
 pub(super) fn others() -> Result<(), String> {
-    let filter = format!("({}) - ({})", Subset::Others.filter(), nextest::of_plain_cargo_test()?);
     let mut examples = nextest::targets("example")?;
     examples.retain(|(_, name)| !SERVERS.contains(&name.as_str()));
     all_errors([
-        run_tests(&mut nextest::each_alone(&filter, Tier::Default)?),
+        nextest::run(&format!("{OTHERS} - ({})", nextest::of_plain_cargo_test()?), Tier::Ci),
         run_all(examples.iter().map(|(_, name)| command(nextest::example(name))).collect(), 1),
     ])
 }
 
+pub(super) fn more_others() -> Result<(), String> {
+    all_errors([Tier::Rest, Tier::Ignored].map(|tier| nextest::run(OTHERS, tier)))
+}
+
+pub(super) fn simulation(tier: Tier) -> Result<(), String> {
+    nextest::run(SIMULATION, tier)
+}
+
 /// Prints the counts beside their budgets.
 pub(super) fn instructions() -> Result<(), String> {
-    run_tests(
-        nextest::each_alone(&Subset::Instructions.filter(), Tier::Default)?.arg("--success-output=final"),
-    )
+    run_tests(nextest::each_alone("binary(instructions)", Tier::Rest)?.arg("--success-output=final"))
 }
 
 /// Builds the benchmarks, and runs their tests.

@@ -11,17 +11,24 @@ use std::process::{Command, Stdio};
 use serde_json::{Map, Value as Json};
 
 use crate::files::{read, write};
-use crate::run::{cargo_command, command, host, optimising, output, root, shown, target};
+use crate::run::{
+    all_errors, cargo_command, command, host, optimising, output, root, run_tests, shown, target,
+};
 use crate::rust_tabs;
 use crate::tools::{self, NEXTEST};
 
-/// Which tests to run.
+/// Which of a filter's tests to run. `.config/nextest.toml` has the profiles.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tier {
-    Default,
+    /// Those that the default filter selects.
+    Ci,
+    /// Those that it leaves out.
+    Rest,
     /// Those with `#[ignore]`.
-    Long,
+    Ignored,
 }
+
+const PROFILES: &str = ".config/nextest.toml";
 
 /// nextest's list of all test binaries.
 const ALL: &str = "nextest/all.json";
@@ -48,7 +55,7 @@ pub(super) fn build() -> Result<(), String> {
     let metadata = output(cargo_command().args(["metadata", "--locked", "--format-version=1"]));
     write(&target().join(WORKSPACE), metadata.ok_or("`cargo metadata` failed")?)?;
 
-    check_builds()
+    check_builds().and_then(|()| check_filters())
 }
 
 /// Checks that every integration test was built, and none twice.
@@ -68,6 +75,21 @@ fn check_builds() -> Result<(), String> {
              to tests/e2e/smoke/Cargo.toml"
         )),
     }
+}
+
+/// Checks that each name in the profiles matches a test. Otherwise a renamed test would leave CI unnoticed.
+fn check_filters() -> Result<(), String> {
+    let listed = list(selecting("list", "all()", Tier::Ci)?.arg("--ignore-default-filter"))?;
+    let tests: Vec<&String> = suites(&listed).flat_map(|suite| cases(suite).map(|(name, _)| name)).collect();
+    let profiles = read(&root().join(PROFILES))?;
+    let unmatched = names_in(&profiles).filter(|name| !tests.iter().any(|test| test.contains(name)));
+    all_errors(
+        unmatched.map(|name| Err(format!("{PROFILES} has `test({name})`, but no test's name contains that"))),
+    )
+}
+
+fn names_in(filters: &str) -> impl Iterator<Item = &str> {
+    filters.split("test(").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0))
 }
 
 fn nextest(subcommand: &str) -> Result<Command, String> {
@@ -94,16 +116,23 @@ pub(super) fn of_plain_cargo_test() -> Result<String, String> {
 /// A command of nextest for the tests that [`build`] has built, and that match a filter.
 fn selecting(subcommand: &str, filter: &str, tier: Tier) -> Result<Command, String> {
     let mut nextest = nextest(subcommand)?;
-    nextest.args(["--filterset", filter]);
-    if tier == Tier::Long {
-        nextest.args(["--profile=long", "--run-ignored=only"]);
-    }
+    let long = ["--profile=long", "--ignore-default-filter"];
+    match tier {
+        Tier::Ci => nextest.args(["--filterset", filter]),
+        Tier::Rest => nextest.args(["--filterset", &format!("({filter}) - default()")]).args(long),
+        Tier::Ignored => nextest.args(["--filterset", filter, "--run-ignored=only"]).args(long),
+    };
     nextest.arg("--binaries-metadata").arg(target().join(ALL));
     nextest.arg("--cargo-metadata").arg(target().join(WORKSPACE));
     Ok(nextest)
 }
 
-/// The command that runs each test in a process of its own, and in a network namespace if that is permitted.
+/// Runs each test in a process of its own, and in a network namespace if that is permitted.
+pub(super) fn run(filter: &str, tier: Tier) -> Result<(), String> {
+    run_tests(&mut each_alone(filter, tier)?)
+}
+
+/// The command that [`run`] runs.
 pub(super) fn each_alone(filter: &str, tier: Tier) -> Result<Command, String> {
     let mut nextest = selecting("run", filter, tier)?;
     if let Some(runner) = isolation() {
@@ -124,25 +153,39 @@ pub(super) fn isolation() -> Option<PathBuf> {
 
 /// The command that runs the tests of one binary in one process, where they share their browsers.
 pub(super) fn together(filter: &str, tier: Tier) -> Result<Command, String> {
-    let listed =
-        output(selecting("list", filter, tier)?.arg("--message-format=json").stderr(Stdio::inherit()));
-    let listed: Json = serde_json::from_str(&listed.ok_or("nextest did not list the tests")?)
-        .map_err(|error| format!("nextest's list: {error}"))?;
-    let suites = listed["rust-suites"].as_object().into_iter().flat_map(Map::values);
-    let selected: Vec<_> =
-        suites.map(|suite| (suite, matching(suite))).filter(|(_, tests)| !tests.is_empty()).collect();
+    let listed = list(&mut selecting("list", filter, tier)?)?;
+    let selected: Vec<_> = suites(&listed)
+        .map(|suite| (suite, matching(suite)))
+        .filter(|(_, tests)| !tests.is_empty())
+        .collect();
     let [(suite, tests)] = &selected[..] else {
         return Err(format!("`{filter}` must select tests of exactly one binary"));
     };
     let field = |name| suite[name].as_str().ok_or(format!("nextest's list has no {name}"));
     let mut binary = Command::new(field("binary-path")?);
-    binary.current_dir(field("cwd")?).args(["--include-ignored", "--exact"]).args(tests);
+    binary.current_dir(field("cwd")?).arg("--exact").args(tests);
     with_programs(binary)
 }
 
+fn list(nextest: &mut Command) -> Result<Json, String> {
+    let listed = output(nextest.arg("--message-format=json").stderr(Stdio::inherit()));
+    serde_json::from_str(&listed.ok_or("nextest did not list the tests")?)
+        .map_err(|error| format!("nextest's list: {error}"))
+}
+
+fn suites(list: &Json) -> impl Iterator<Item = &Json> {
+    list["rust-suites"].as_object().into_iter().flat_map(Map::values)
+}
+
+fn cases(suite: &Json) -> impl Iterator<Item = (&String, &Json)> {
+    suite["testcases"].as_object().into_iter().flatten()
+}
+
 fn matching(suite: &Json) -> Vec<&String> {
-    let tests = suite["testcases"].as_object().into_iter().flatten();
-    tests.filter(|(_, test)| test["filter-match"]["status"] == "matches").map(|(name, _)| name).collect()
+    cases(suite)
+        .filter(|(_, test)| test["filter-match"]["status"] == "matches")
+        .map(|(name, _)| name)
+        .collect()
 }
 
 fn with_programs(mut tests: Command) -> Result<Command, String> {

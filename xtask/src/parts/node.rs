@@ -1,79 +1,99 @@
-//! The package's tests under Node.
+//! The package's tests under Node's test runner.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use super::{known_failures, nextest};
+use super::nextest::{self, Tier};
 use crate::files::failed;
-use crate::run::{all_errors, command, root};
+use crate::run::{all_errors, command, root, run_tests};
 use crate::tools::{self, NODE};
 
-/// The tests in this directory need a browser.
-const BROWSER: &str = "web/tests/browser";
+const TESTS: &str = "web/tests";
 
-pub(super) fn test() -> Result<(), String> {
-    known_failures::run(&mut tests(&files(root())?)?, known_failures::in_tap, &[])
+/// The tests in this directory drive Chromium, so they run one file at a time.
+const BROWSER: &str = "browser";
+
+const LOGOUT: &str = "browser/logout.test.mjs";
+const RANDOM: &str = "browser/random.test.mjs";
+
+/// CI leaves out these files and directories, except [`LOGOUT`].
+const LONG: &[&str] = &[
+    BROWSER,
+    "instances/guest.test.mjs",
+    "instances/rolling.test.mjs",
+    "package/exit.test.mjs",
+    "package/loaders.test.mjs",
+    "package/service.test.mjs",
+    "package/signals.test.mjs",
+    "slow",
+];
+
+pub(super) fn test(tier: Tier) -> Result<(), String> {
+    let mut files = files(tier)?;
+    files.retain(|file| !file.starts_with(path(BROWSER)));
+    run(&files, &[])
 }
 
-/// The rolling restarts under stalled disks, of which CI runs a sample.
-pub(super) fn rolling_restarts() -> Result<(), String> {
-    let mut node = tests(&[root().join("web/tests/instances/rolling.test.mjs")])?;
-    known_failures::run(node.env("PAXOSKV_TEST_RESTARTS", "30"), known_failures::in_tap, &[])
+pub(super) fn chromium(tier: Tier) -> Result<(), String> {
+    let files =
+        files(tier)?.into_iter().filter(|file| file.starts_with(path(BROWSER)) && *file != path(RANDOM));
+    all_errors(files.map(|file| run(&[file], &[])))
 }
 
-/// The tests that drive Chromium, one file at a time.
-pub(super) fn chromium() -> Result<(), String> {
-    all_errors(files_at(root().join(BROWSER))?.into_iter().map(|file| in_chromium(file, &[])))
-}
-
-/// 2,000 random events on each entry, of which CI runs a sample. They are divided, because a file has a time limit.
-pub(super) fn random_tabs() -> Result<(), String> {
-    all_errors((0..40).step_by(2).map(|seed: u32| {
-        let seed = seed.to_string();
-        let variables = [("PAXOSKV_TEST_SEED", seed.as_str()), ("PAXOSKV_TEST_EVENTS", "100")];
-        in_chromium(root().join(BROWSER).join("random.test.mjs"), &variables)
+/// 500 random events on each entry. They are divided, because a file has a time limit.
+pub(super) fn random_tabs(first_seed: u32) -> Result<(), String> {
+    all_errors((0..10).step_by(2).map(|n| {
+        let seed = (u64::from(first_seed) + n).to_string();
+        run(&[path(RANDOM)], &[("PAXOSKV_TEST_SEED", &seed), ("PAXOSKV_TEST_EVENTS", "100")])
     }))
-}
-
-fn in_chromium(file: PathBuf, variables: &[(&str, &str)]) -> Result<(), String> {
-    let mut node = tests(&[file])?;
-    node.env("PATH", tools::path()?).envs(variables.iter().copied());
-    known_failures::run(&mut node, known_failures::in_tap, &[])
 }
 
 /// Servers that Next.js has built, with both of its bundlers.
 pub(super) fn next() -> Result<(), String> {
-    known_failures::run(
-        &mut tests(&[root().join("web/tests/package/next.mjs")])?,
-        known_failures::in_tap,
-        &[],
-    )
+    run(&[path("package/next.mjs")], &[])
 }
 
-/// The command that runs test files in a network namespace. It prints TAP.
-pub(super) fn tests(files: &[PathBuf]) -> Result<Command, String> {
+/// Runs test files in a network namespace.
+fn run(files: &[PathBuf], variables: &[(&str, &str)]) -> Result<(), String> {
     // Node names a file whose process does not exit in time, but still waits for the children of that process.
     let mut node = command("timeout");
     node.args(["--verbose", "--kill-after=10", "1800"]).args(nextest::isolation()).arg(NODE.need()?);
-    node.args(["--test", "--test-reporter=tap", "--test-timeout=600000"]).args(files);
-    Ok(node)
+    node.args(["--test", "--test-reporter=spec", "--test-timeout=600000"]).args(files);
+    run_tests(node.env("PATH", tools::path()?).envs(variables.iter().copied()))
 }
 
-/// The test files of a source tree, except those for workerd and browsers.
-pub(super) fn files(tree: &Path) -> Result<Vec<PathBuf>, String> {
-    let mut files = files_at(tree.join("web/tests"))?;
-    files.retain(|file| !file.starts_with(tree.join(BROWSER)));
+fn path(name: &str) -> PathBuf {
+    root().join(TESTS).join(name)
+}
+
+/// The test files of a tier. Those for workerd are started by `tests/e2e/npm`.
+fn files(tier: Tier) -> Result<Vec<PathBuf>, String> {
+    let mut files = files_at(&root().join(TESTS))?;
+    let is_long = |file: &Path| file != path(LOGOUT) && LONG.iter().any(|long| file.starts_with(path(long)));
+    files.retain(|file| is_long(file) == (tier != Tier::Ci));
+    files.sort();
     Ok(files)
 }
 
-fn files_at(path: PathBuf) -> Result<Vec<PathBuf>, String> {
+fn files_at(path: &Path) -> Result<Vec<PathBuf>, String> {
     let mut files = Vec::new();
     if path.to_string_lossy().ends_with(".test.mjs") {
-        files.push(path);
+        files.push(path.to_owned());
     } else if path.is_dir() && !path.ends_with("workerd") {
-        for entry in path.read_dir().map_err(failed(&path))? {
-            files.extend(files_at(entry.map_err(failed(&path))?.path())?);
+        for entry in path.read_dir().map_err(failed(path))? {
+            files.extend(files_at(&entry.map_err(failed(path))?.path())?);
         }
     }
     Ok(files)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_named_test_exists() {
+        for name in LONG.iter().chain(&[LOGOUT, RANDOM]) {
+            assert!(path(name).exists(), "{name}");
+        }
+    }
 }

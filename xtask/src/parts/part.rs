@@ -24,14 +24,12 @@ pub(super) struct Part {
     pub(super) needs: Vec<Need>,
     /// The builds that it uses. They come earlier in the list.
     pub(super) after: Vec<&'static str>,
-    /// Git pathspecs of the files that its result depends on, also through its builds. Empty means all files.
-    pub(super) inputs: Vec<&'static str>,
     pub(super) queue: Queue,
 }
 
 impl Part {
     pub(super) fn new(name: &'static str, run: fn() -> Result<(), String>) -> Self {
-        Self { name, run, needs: Vec::new(), after: Vec::new(), inputs: Vec::new(), queue: Queue::Tests }
+        Self { name, run, needs: Vec::new(), after: Vec::new(), queue: Queue::Tests }
     }
 
     pub(super) fn needs(mut self, needs: &[Need]) -> Self {
@@ -41,11 +39,6 @@ impl Part {
 
     pub(super) fn after(mut self, builds: &[&'static str]) -> Self {
         self.after.extend(builds);
-        self
-    }
-
-    pub(super) fn reads(mut self, inputs: &[&'static str]) -> Self {
-        self.inputs.extend(inputs);
         self
     }
 

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use super::list;
 use super::part::{Part, Queue};
 use super::summary::{Outcome, Row};
+use super::{list, seed};
 use crate::files::{read, write};
 use crate::run::{command, output, run_captured};
 
@@ -84,19 +84,24 @@ fn measure(command: &mut Command) -> std::io::Result<(bool, i64)> {
 pub(super) struct Runner {
     xtask: PathBuf,
     reports: tempfile::TempDir,
+    /// For the parts of the long tier.
+    seed: Option<u32>,
 }
 
 impl Runner {
-    pub(super) fn new() -> Result<Self, String> {
+    pub(super) fn new(seed: Option<u32>) -> Result<Self, String> {
         let xtask = std::env::current_exe().map_err(|error| format!("cannot locate xtask: {error}"))?;
         let reports = tempfile::tempdir().map_err(|error| format!("no temporary directory: {error}"))?;
-        Ok(Self { xtask, reports })
+        Ok(Self { xtask, reports, seed })
     }
 
     pub(super) fn run(&self, part: &Part) -> Row {
         let (reports, started) = (self.reports.path().join(part.name), Instant::now());
         let mut process = at_priority_of(part.queue, &self.xtask);
         process.args(["part", "--measure", part.name]).arg(&reports);
+        if let Some(seed) = self.seed.filter(|_| part.is_in("long")) {
+            process.env(seed::VARIABLE, seed.to_string());
+        }
         let result = if part.queue == Queue::Tests {
             crate::run::run(&mut process)
         } else {

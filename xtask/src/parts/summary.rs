@@ -10,8 +10,6 @@ pub(super) enum Outcome {
     Failed(String),
     /// With what is missing.
     Skipped(String),
-    /// It has passed before, with the same inputs.
-    Unchanged,
 }
 
 impl Outcome {
@@ -45,6 +43,8 @@ impl Row {
 pub struct Summary {
     pub(super) rows: Vec<Row>,
     pub(super) time: Duration,
+    /// The seed of the long tier, if a part of it has run.
+    pub(super) seed: Option<u32>,
 }
 
 impl Summary {
@@ -60,9 +60,8 @@ impl fmt::Display for Row {
             Outcome::Passed => ("passed", ""),
             Outcome::Failed(error) => ("FAILED", error.as_str()),
             Outcome::Skipped(missing) => ("skipped", missing.as_str()),
-            Outcome::Unchanged => ("unchanged", ""),
         };
-        write!(f, "{:<26} {word:<9} {:>4} s", self.name, self.time.as_secs())?;
+        write!(f, "{:<26} {word:<7} {:>4} s", self.name, self.time.as_secs())?;
         if let Some(cpu) = self.cpu {
             write!(f, " {:>5} s CPU", cpu.as_secs())?;
         }
@@ -74,7 +73,10 @@ impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.rows.iter().try_for_each(|row| writeln!(f, "{row}"))?;
         let cpu: Duration = self.rows.iter().filter_map(|row| row.cpu).sum();
-        writeln!(f, "{:<36} {:>4} s {:>5} s CPU", "total", self.time.as_secs(), cpu.as_secs())?;
+        writeln!(f, "{:<34} {:>4} s {:>5} s CPU", "total", self.time.as_secs(), cpu.as_secs())?;
+        if let Some(seed) = self.seed {
+            writeln!(f, "the long tier ran with {}={seed}", super::seed::VARIABLE)?;
+        }
         let passed = self.rows.iter().filter(|row| row.outcome == Outcome::Passed).count();
         let failed = self.failed();
         write!(f, "{passed} passed, {failed} failed, {} skipped", self.rows.len() - passed - failed)
@@ -91,7 +93,7 @@ mod tests {
             [(false, "0 passed, 0 failed, 1 skipped"), (true, "0 passed, 1 failed, 0 skipped")]
         {
             let rows = vec![Row::not_run("network", Outcome::lacking("run `this`", is_ci))];
-            let text = Summary { rows, time: Duration::ZERO }.to_string();
+            let text = Summary { rows, time: Duration::ZERO, seed: None }.to_string();
             assert!(text.starts_with("network ") && text.contains("run `this`"), "{text}");
             assert_eq!(text.lines().last(), Some(counts));
         }

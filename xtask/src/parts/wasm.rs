@@ -1,14 +1,18 @@
 //! Tests that are compiled for wasm32, and run under Node or in browsers.
 
 use std::io::{BufRead, BufReader};
-use std::path::Path;
 use std::process::{Command, Stdio};
 
 use super::nextest;
 use crate::files::read;
-use crate::run::{all_errors, cargo_command, command, root, run, run_all, shown};
+use crate::run::{all_errors, cargo_command, command, root, run, run_all, run_tests, shown};
 use crate::tools::setup::WASM;
-use crate::tools::{self, CHROMEDRIVER, GECKODRIVER, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER};
+use crate::tools::{self, CHROMEDRIVER, GECKODRIVER, Tool, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER};
+
+/// wasm-pack's option for a browser, and its driver.
+pub(super) type Browser = (&'static str, Tool);
+pub(super) const CHROME: Browser = ("--chrome", CHROMEDRIVER);
+pub(super) const FIREFOX: Browser = ("--firefox", GECKODRIVER);
 
 /// Every command names the same packages, so that their dependencies are compiled once.
 const PACKAGES: [&str; 4] = ["-p", "paxoskv-core", "-p", "paxoskv-transport-ws"];
@@ -33,12 +37,18 @@ fn cargo_test(tests: &[&str]) -> Result<Command, String> {
     Ok(command)
 }
 
-pub(super) fn build() -> Result<(), String> {
+/// Builds what the README's `wasm-pack test` is going to run.
+pub(super) fn build_bindings() -> Result<(), String> {
+    build_for_wasm_pack("paxoskv-web")
+}
+
+pub(super) fn build_others() -> Result<(), String> {
     run(cargo_test(&[CORE, SOCKETS])?.arg("--no-run"))?;
-    // What `wasm-pack test` is going to build.
-    ["paxoskv-web", "paxoskv-transport-webrtc"].into_iter().try_for_each(|package| {
-        run(cargo_command().args(["build", "--tests", "--target", WASM, "-p", package]).args(UNOPTIMISED))
-    })
+    build_for_wasm_pack("paxoskv-transport-webrtc")
+}
+
+fn build_for_wasm_pack(package: &str) -> Result<(), String> {
+    run(cargo_command().args(["build", "--tests", "--target", WASM, "-p", package]).args(UNOPTIMISED))
 }
 
 pub(super) fn under_node() -> Result<(), String> {
@@ -46,24 +56,12 @@ pub(super) fn under_node() -> Result<(), String> {
 }
 
 /// Runs the README's command.
-pub(super) fn bindings() -> Result<(), String> {
+pub(super) fn bindings(browser: Browser) -> Result<(), String> {
     let readme = read(&root().join("README.md"))?;
     let shown = readme.lines().find_map(|line| line.strip_prefix("wasm-pack test --headless --chrome "));
     let mut words = shown.unwrap_or_default().split_whitespace().take_while(|word| *word != "#");
     let directory = words.next().ok_or("README.md has no line `wasm-pack test --headless --chrome DIR`")?;
-    wasm_pack_test(directory, &words.collect::<Vec<_>>())
-}
-
-/// The command for a test of the bindings in Chromium. The runner serves the scripts of `directory`.
-pub(super) fn bindings_serving(directory: &Path, test: &str) -> Result<Command, String> {
-    let runner = ["env".into(), "-C".into(), directory.to_owned(), WASM_TEST_RUNNER.need()?];
-    let mut command = cargo_command();
-    command
-        .args(["test", "--target", WASM, "-p", "paxoskv-web", "--test", test])
-        .args(UNOPTIMISED)
-        .args([&format!("--config=target.{WASM}.runner={runner:?}"), "--"])
-        .env("CHROMEDRIVER", CHROMEDRIVER.need()?);
-    Ok(command)
+    wasm_pack_test(browser, directory, &words.collect::<Vec<_>>())
 }
 
 pub(super) fn transports() -> Result<(), String> {
@@ -75,27 +73,23 @@ fn webrtc() -> Result<(), String> {
     let mut relay = command(nextest::program());
     relay.args(["relay", "--listen", "127.0.0.1:24713", "--max-peers", "4"]);
     with_server(relay, 1, || {
-        wasm_pack_test("transport-webrtc", &["--test", "browser", "--", "--include-ignored"])
+        let arguments = ["--test", "browser", "--", "--include-ignored"];
+        all_errors([CHROME, FIREFOX].map(|browser| wasm_pack_test(browser, "transport-webrtc", &arguments)))
     })
 }
 
-/// Runs both browsers at once, since each run uses about one core.
-fn wasm_pack_test(directory: &str, arguments: &[&str]) -> Result<(), String> {
-    let mut commands = Vec::new();
-    for (browser, driver) in [("--chrome", CHROMEDRIVER), ("--firefox", GECKODRIVER)] {
-        let mut wasm_pack = command(WASM_PACK.need()?);
-        wasm_pack
-            .args(["test", "--mode", "no-install", "--headless", browser])
+fn wasm_pack_test((option, driver): Browser, directory: &str, arguments: &[&str]) -> Result<(), String> {
+    run_tests(
+        command(WASM_PACK.need()?)
+            .args(["test", "--mode", "no-install", "--headless", option])
             .arg(format!("--{}", driver.program))
             .arg(driver.need()?)
             .arg(directory)
             .args(UNOPTIMISED)
             .args(arguments)
             // wasm-pack uses the tools that are on the path.
-            .env("PATH", tools::path_with(&[WASM_BINDGEN, WASM_TEST_RUNNER])?);
-        commands.push(wasm_pack);
-    }
-    run_all(commands, 2)
+            .env("PATH", tools::path_with(&[WASM_BINDGEN, WASM_TEST_RUNNER])?),
+    )
 }
 
 fn in_browsers(tests: &[&str], arguments: &[&str]) -> Result<(), String> {

@@ -2,7 +2,6 @@
 
 pub mod dist;
 pub mod publish;
-pub(crate) mod semver;
 pub mod windows;
 
 use crate::published::PUBLIC;

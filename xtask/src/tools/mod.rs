@@ -74,11 +74,6 @@ pub const NEXTEST: Tool =
 /// Checks the licences and sources of dependencies.
 pub const CARGO_DENY: Tool =
     Tool { program: "cargo-deny", source: Source::Crate("cargo-deny", Version::Exactly("0.19.0")) };
-/// Finds breaking changes in a crate's API. It must support the JSON format of the pinned toolchain's rustdoc.
-pub const SEMVER_CHECKS: Tool = Tool {
-    program: "cargo-semver-checks",
-    source: Source::Crate("cargo-semver-checks", Version::Exactly("0.51.0")),
-};
 /// Builds the manual's site.
 pub const MDBOOK: Tool =
     Tool { program: "mdbook", source: Source::Crate("mdbook", Version::Exactly("0.5.2")) };
