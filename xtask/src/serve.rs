@@ -16,7 +16,7 @@ use tower_http::services::ServeDir;
 use tower_http::services::fs::ServeFileSystemResponseBody;
 
 /// The packages, which no test changes. Caching them saves each further tab a request for every module.
-const PACKAGES: [&str; 6] = ["/pkg/", "/bundled/", "/before/", "/previous-protocol/", "/later/", "/rust/"];
+const PACKAGES: [&str; 5] = ["/pkg/", "/bundled/", "/before/", "/later/", "/rust/"];
 
 /// The response to this path clears the site's data, as the logout of an application may.
 const LOGOUT: &str = "/logout";

@@ -1,5 +1,5 @@
 //! Peers of older protocol versions, and stores of older record formats. `node/tests` and
-//! `tests/e2e/cluster/released.rs` open real stores.
+//! `tests/e2e/cluster/released` open real stores.
 
 use paxoskv_core::KeyId;
 use paxoskv_core::wire::{Message, Op, Outcome, read_frame, write_frame};
