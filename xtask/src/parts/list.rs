@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::nextest::{self, Tier};
 use super::part::{Part, Queue};
-use super::{e2e, native, node, seed, wasm};
+use super::{e2e, native, node, previous_manual, seed, wasm};
 use crate::history::{self, PREVIOUS, future};
 use crate::package::{sizes, tarball};
 use crate::published::{self, unpacked};
@@ -148,6 +148,10 @@ fn long() -> Vec<Part> {
         browsers("long/random-tabs", || node::random_tabs(seed::current()?)),
         browsers("long/devices", || e2e::devices(Tier::Rest)).needs(NAMESPACES).needs(&[Tools(&[COTURN])]),
         browsers("long/tabs", || e2e::tabs(Tier::Rest)).after(&other_builds).after(&["build/chat"]),
+        browsers("long/previous-manual", previous_manual::run)
+            .needs(NAMESPACES)
+            .needs(BINDGEN)
+            .needs(&[Commit(PREVIOUS)]),
         npm("long/webkit", e2e::webkit).needs(&[Tools(WEBKIT)]).after(&other_builds),
     ]
 }

@@ -15,6 +15,7 @@ mod native;
 mod nextest;
 mod node;
 mod part;
+mod previous_manual;
 pub mod process;
 mod seed;
 pub mod summary;
