@@ -39,7 +39,7 @@ pub fn advisories() -> Result<(), String> {
 }
 
 /// The lints with many dependencies of their own: the benchmark clients of other systems, libp2p for browsers, and
-/// the builds of `cargo demo` and of the libp2p behaviour alone.
+/// the builds of `cargo demo`, of the README and of the libp2p behaviour alone.
 pub(crate) fn more_lints() -> Result<(), String> {
     let others = "--features=paxoskv-bench/others";
     let libp2p = [
@@ -58,6 +58,7 @@ pub(crate) fn more_lints() -> Result<(), String> {
         rustdoc(&[WORKSPACE, &["--bin=paxoskv-bench", "--examples", others]].concat()),
         clippy(&libp2p),
         clippy(&demo),
+        clippy(AS_IN_README),
         clippy(BEHAVIOUR),
     ])
 }
@@ -95,12 +96,7 @@ fn clippy(what: &[&str]) -> Result<(), String> {
 }
 
 pub(crate) fn clippy_native() -> Result<(), String> {
-    all_errors([
-        clippy(&[WORKSPACE, ALL_TARGETS].concat()),
-        clippy_demo(),
-        clippy(AS_IN_README),
-        fuzz::clippy(),
-    ])
+    all_errors([clippy(&[WORKSPACE, ALL_TARGETS].concat()), clippy_demo(), fuzz::clippy()])
 }
 
 /// The binary with the features of `cargo demo`. The other packages, features and targets give the dependencies the

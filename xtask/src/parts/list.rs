@@ -70,7 +70,6 @@ fn background() -> Vec<Part> {
     vec![
         part("check/clippy", checks::clippy_native),
         part("check/clippy-wasm", checks::clippy_wasm).needs(&[Wasm]),
-        part("check/documentation", checks::documentation).needs(&[Wasm]),
         part("native/sim", || native::simulation(Tier::Ci)).after(&["build/native"]),
     ]
 }
@@ -166,6 +165,7 @@ fn packages() -> Result<(), String> {
 fn long_builds() -> Vec<Part> {
     let part = |name, run| Part::new(name, run).queue(Queue::Builds);
     vec![
+        part("long/rustdoc", checks::documentation).needs(&[Wasm]),
         part("long/lints", checks::more_lints).needs(&[Wasm, Tools(&[PROTOC])]),
         part("long/wasi", checks::wasi),
         part("long/tls-fallback", native::tls_without_features),
