@@ -11,9 +11,10 @@ fn environment() -> PathBuf {
     tools::installed().join("integrations")
 }
 
-fn install_tools() -> Result<(), String> {
-    let _lock = crate::files::lock(&environment().with_extension("lock"))?;
-    setup::python_environment(&environment(), "integrations/requirements.txt")
+/// Installs the tools, and then today's packages as their users do.
+pub(crate) fn install() -> Result<(), String> {
+    setup::python_environment(&environment(), "integrations/requirements.txt")?;
+    run(tool("pip").args(["install", "--quiet", "--no-index", "--no-build-isolation", "./tooz", "./patroni"]))
 }
 
 fn tool(name: &str) -> Command {
@@ -24,7 +25,6 @@ fn tool(name: &str) -> Command {
 
 /// Checks formatting, lints and types.
 pub(crate) fn check() -> Result<(), String> {
-    install_tools()?;
     all_errors([
         run(tool("ruff").args(["format", "--check"])),
         run(tool("ruff").arg("check")),
@@ -53,20 +53,13 @@ pub(crate) fn patroni_on_etcd() -> Result<(), String> {
     test(&etcd::install()?, &["test_patroni.py"])
 }
 
-/// Installs the packages with pip, and runs test files against a cluster of `server`.
 fn test(server: &Path, files: &[&str]) -> Result<(), String> {
-    install_tools()?;
-    run(tool("pip").args([
-        "install",
-        "--quiet",
-        "--no-index",
-        "--no-build-isolation",
-        "./tooz",
-        "./patroni",
-    ]))?;
-    run(command(root().join("integrations/tests/run"))
-        .env("PATH", tools::path()?)
-        .arg(environment())
-        .arg(server)
-        .args(files))
+    run(pytest(root(), server)?.args(files))
+}
+
+/// The command that runs tests of a source tree with the installed packages, against a cluster of `server`.
+pub(crate) fn pytest(tree: &Path, server: &Path) -> Result<Command, String> {
+    let mut pytest = command(tree.join("integrations/tests/run"));
+    pytest.env("PATH", tools::path()?).arg(environment()).arg(server);
+    Ok(pytest)
 }

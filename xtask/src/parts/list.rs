@@ -43,7 +43,8 @@ fn deterministic() -> Vec<Part> {
         Part::new("check/references", || all_errors([checks::docs::check(), checks::rustdoc::check()]))
             .needs(&[Commit("HEAD")]),
         Part::new("check/javascript", checks::javascript::check).needs(&[Tools(&[NODE, NPM])]),
-        Part::new("check/python", integrations::check).needs(&[Tools(&[PYTHON])]),
+        Part::new("build/python", integrations::install).needs(&[Tools(&[PYTHON])]),
+        Part::new("check/python", integrations::check).after(&["build/python"]),
         Part::new("check/dependencies", checks::dependencies).needs(&[Tools(&[CARGO_DENY])]),
         Part::new("check/workflows", checks::workflows).needs(&[Commit("HEAD"), Tools(&[ACTIONLINT])]),
         native("native/reference", || reference::check(&nextest::program())).needs(&[Tools(&[CURL])]),
@@ -83,7 +84,7 @@ fn processes(name: &'static str, run: Run) -> Part {
 }
 
 fn python(name: &'static str, run: Run) -> Part {
-    native(name, run).needs(NAMESPACES).needs(&[SCRIPTS]).queue(Queue::Waiting)
+    native(name, run).needs(NAMESPACES).needs(&[SCRIPTS]).after(&["build/python"]).queue(Queue::Waiting)
 }
 
 fn npm(name: &'static str, run: Run) -> Part {
@@ -98,7 +99,7 @@ fn end_to_end() -> Vec<Part> {
     vec![
         processes("e2e/cluster", || e2e::cluster(Tier::Ci)),
         processes("e2e/network", || e2e::network(Tier::Ci)).needs(NAMESPACES).after(&["build/package"]),
-        python("e2e/python", || integrations::sample(&nextest::program())).after(&["check/python"]),
+        python("e2e/python", || integrations::sample(&nextest::program())),
         Part::new("wasm/bindings", || wasm::bindings(wasm::CHROME))
             .needs(WASM_IN_BROWSERS)
             .after(&["build/bindings"]),
@@ -150,7 +151,8 @@ fn long() -> Vec<Part> {
         browsers("long/previous-manual", previous_manual::run)
             .needs(NAMESPACES)
             .needs(BINDGEN)
-            .needs(&[Commit(PREVIOUS)]),
+            .needs(&[Commit(PREVIOUS), Tools(&[POSTGRES])])
+            .after(&["build/python"]),
         npm("long/webkit", e2e::webkit).needs(&[Tools(WEBKIT)]).after(&other_builds),
     ]
 }

@@ -7,6 +7,7 @@
 //! | [`summary`] | the table of results |
 //! | `nextest` | building the native tests, and running those of a tier |
 //! | `e2e`, `native`, `node`, `wasm` | what the parts do |
+//! | `previous_manual` | the previous release's manual against today's build |
 //! | `seed` | the long tier's seed |
 
 mod e2e;

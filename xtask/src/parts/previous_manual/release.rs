@@ -1,34 +1,27 @@
-//! Runs the manual of the previous release against today's binary, npm package and crates.
-//!
-//! The pages, their examples and their tests all come from the release's tree, so edits to today's pages and tests
-//! cannot affect this part. A page may fail only if a newer entry of the changelog has its path in the section
-//! `Upgrading`. `PAXOSKV_TEST_PAGE=docs/start/cli.md` selects one page.
+//! The previous release's tree, and the checks of one of its pages.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::Mutex;
-use std::time::Instant;
 
 use serde_json::Value as Json;
 
-use super::nextest;
 use crate::files::{copy, empty_directory, failed, read, write};
 use crate::history::{self, PREVIOUS};
 use crate::markdown::blocks;
-use crate::run::{
-    self, DEPENDENCY_PROFILE, all_errors, both, cargo_command, command, git, output, root, shown, target,
-};
+use crate::parts::nextest;
+use crate::run::{self, DEPENDENCY_PROFILE, cargo_command, command, output, root, shown, target};
 use crate::tools::setup::WASM;
-use crate::{package, rust_tabs, tools};
+use crate::{integrations, package, rust_tabs, tools};
 
-/// The release's tests of what a page has besides commands: a filter for its `npm` binary, or a script for Node and
-/// part of a test's name.
+/// The release's tests of what a page has besides commands: a filter for its `npm` binary, a script for Node and part
+/// of a test's name, or a test for pytest.
 const TESTS: &[(&str, &str)] = &[
     ("README.md", "package::readme::node_instances_take_turns"),
     ("README.md", "package::readme::program_takes_turns"),
     ("README.md", "package::readme::tabs_elect_a_leader"),
     ("docs/operations/monitoring.md", "instances/metrics.test.mjs the manual's server"),
     ("docs/recipes/names.md", "manual::recipes::chromium::a_name_is_taken_once"),
+    ("docs/recipes/postgresql.md", "test_recipe.py"),
     ("docs/recipes/tabs.md", "manual::recipes::chromium::a_job_is_done_once_a_day"),
     ("docs/recipes/tabs.md", "manual::recipes::chromium::one_tab_has_the_socket"),
     ("docs/recipes/tabs.md", "manual::recipes::tabs_share_a_counter"),
@@ -36,6 +29,8 @@ const TESTS: &[(&str, &str)] = &[
     ("docs/recipes/tabs.md", "package::bundlers::a_hot_reloaded_module"),
     ("docs/recipes/tabs.md", "package::bundlers::vitest_runs_the_package"),
     ("docs/recipes/tabs.md", "tabs::basics::chromium::a_token_is_refreshed"),
+    ("docs/reference/integrations.md", "test_patroni_store.py::test_conditional_writes_and_removal"),
+    ("docs/reference/integrations.md", "test_tooz.py::test_expired_member_loses_its_lock_and_joins_again"),
     ("docs/reference/javascript.md", "instances/reference.test.mjs prints its output"),
     ("docs/reference/javascript.md", "manual::recipes::a_lock_passes_between_invocations"),
     ("docs/reference/stores-and-transports.md", "hooks/examples.test.mjs keep their contracts"),
@@ -48,9 +43,6 @@ const TESTS: &[(&str, &str)] = &[
     ("docs/start/libp2p.md", "manual::chat::"),
     ("docs/start/workers.md", "package::workerd::tutorial"),
 ];
-
-/// Pages whose programs need Patroni or tooz.
-const NOT_RUN: [&str; 2] = ["docs/recipes/postgresql.md", "docs/reference/integrations.md"];
 
 /// Appended to the release's tests of the README. Its own tests would run Rust programs with the release's crates.
 const ADDED_TESTS: &str = r#"
@@ -76,7 +68,7 @@ fn program_takes_turns() {
 const LINKED: [&str; 4] =
     ["web/pkg", "web/node_modules", "web/examples/node_modules", "web/examples/workers/node_modules"];
 
-enum Failure {
+pub(super) enum Failure {
     /// An upgrade step excuses this.
     OfPage(String),
     /// A check did not start or did not finish, which nothing excuses.
@@ -89,60 +81,13 @@ impl From<String> for Failure {
     }
 }
 
-pub(super) fn run() -> Result<(), String> {
-    let release = Release::prepare()?;
-    let changelog = read(&root().join("CHANGELOG.md"))?;
-    let excused = with_upgrade_steps(&changelog, &read(&release.tree.join("CHANGELOG.md"))?)?;
-    let files = output(git().args(["ls-tree", "-r", "--name-only", PREVIOUS, "README.md", "docs"]));
-    let (files, only) = (files.unwrap_or_default(), std::env::var("PAXOSKV_TEST_PAGE").ok());
-    let mut pages = Vec::new();
-    for page in files.lines().filter(|file| file.ends_with(".md") && !NOT_RUN.contains(file)) {
-        let text = read(&release.tree.join(page))?;
-        let has_programs = ["console", "html", "js", "python", "rust", "sh"].iter().any(|it| has(&text, it));
-        if has_programs && only.as_ref().is_none_or(|only| only == page) {
-            pages.push((page, text));
-        }
-    }
-    if pages.is_empty() {
-        return Err("no page with programs was selected".into());
-    }
-
-    let run_page = |(page, text): (&str, String)| {
-        let started = Instant::now();
-        let (outcome, result) = match release.check(page, &text) {
-            Ok(()) => ("passed", Ok(())),
-            Err(Failure::OfPage(_)) if excused.contains(&page) => ("failed, and has an upgrade step", Ok(())),
-            Err(Failure::OfPage(why)) => {
-                ("FAILED", Err(format!("{page} fails without an upgrade step: {why}")))
-            }
-            Err(Failure::OfRun(why)) => ("FAILED", Err(format!("{page} could not be checked: {why}"))),
-        };
-        println!("{page}: {outcome} ({} s)", started.elapsed().as_secs());
-        result
-    };
-    let pages = Mutex::new(pages.into_iter());
-    let work = || all_errors(std::iter::from_fn(|| pages.lock().ok()?.next()).map(run_page));
-    all_errors(<[_; 2]>::from(both(work, work)))
-}
-
-/// The words, and so the paths, in the sections `Upgrading` of the entries that the release's changelog lacks.
-fn with_upgrade_steps<'a>(changelog: &'a str, released: &str) -> Result<Vec<&'a str>, String> {
-    let heading = released.lines().find(|line| line.starts_with("## ")).unwrap_or_default();
-    let newer = changelog.split_once(&format!("\n{heading}\n"));
-    let (newer, _) = newer.ok_or(format!("CHANGELOG.md has no heading `{heading}`"))?;
-    let sections = newer.split("\n## ").flat_map(|entry| entry.split("\n### "));
-    let steps = sections.filter_map(|section| section.strip_prefix("Upgrading\n"));
-    let words = steps.flat_map(|steps| steps.split(|c: char| !c.is_alphanumeric() && !"/.-_".contains(c)));
-    Ok(words.map(|word| word.trim_end_matches('.')).collect())
-}
-
-fn has(page: &str, language: &str) -> bool {
+pub(super) fn has(page: &str, language: &str) -> bool {
     blocks(page, language).next().is_some()
 }
 
 /// The release's files, with links to today's package.
-struct Release {
-    tree: PathBuf,
+pub(super) struct Release {
+    pub(super) tree: PathBuf,
     /// Its `npm` test binary.
     tests: PathBuf,
     /// The source of each of its TypeScript examples, and its first error with today's types.
@@ -150,7 +95,7 @@ struct Release {
 }
 
 impl Release {
-    fn prepare() -> Result<Self, String> {
+    pub(super) fn prepare() -> Result<Self, String> {
         let tree = target().join("previous-manual/release");
         empty_directory(&tree)?;
         history::extract(PREVIOUS, &tree)?;
@@ -161,7 +106,7 @@ impl Release {
         Ok(Self { tests: build_tests(&tree)?, typed: check_types(&tree)?, tree })
     }
 
-    fn check(&self, page: &str, text: &str) -> Result<(), Failure> {
+    pub(super) fn check(&self, page: &str, text: &str) -> Result<(), Failure> {
         let is_shown = |source: &str| blocks(text, "js").any(|code| source.contains(code));
         let typed: Vec<_> = self.typed.iter().filter(|(source, _)| is_shown(source)).collect();
         if let Some(error) = typed.iter().find_map(|(_, error)| error.clone()) {
@@ -176,12 +121,16 @@ impl Release {
             tests.push("package::readme::commands_of_page");
         }
         if tests.is_empty() && typed.is_empty() && !has(text, "rust") {
-            return Err(Failure::OfRun("add it to `TESTS` or `NOT_RUN`".into()));
+            return Err(Failure::OfRun("it has no check: add it to `TESTS`".into()));
         }
         tests.into_iter().try_for_each(|test| self.test(page, test))
     }
 
     fn test(&self, page: &str, test: &str) -> Result<(), Failure> {
+        if test.contains(".py") {
+            let mut pytest = integrations::pytest(&self.tree, &nextest::program())?;
+            return judge(pytest.arg(test), test, |line| line.contains("1 passed"), "1 failed");
+        }
         let mut run = command("timeout");
         run.args(["--kill-after=10", "600"]).arg(root().join(".ci/isolate"));
         run.env("PATH", tools::path()?).env("PAXOSKV_TEST_PROGRAM", nextest::program());
@@ -341,34 +290,6 @@ fn check_types(tree: &Path) -> Result<Vec<(String, Option<String>)>, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    const RELEASED: &str = "# Changelog\n\n## 0.1.2\n\n### Upgrading\n\n* [Old](docs/old.md)\n";
-
-    fn excused(newer: &str) -> Vec<String> {
-        let changelog = RELEASED.replace("## 0.1.2", &format!("{newer}\n\n## 0.1.2"));
-        let words = with_upgrade_steps(&changelog, RELEASED).unwrap();
-        words.into_iter().filter(|word| word.ends_with(".md")).map(str::to_owned).collect()
-    }
-
-    #[test]
-    fn a_step_names_its_page_by_a_link_or_a_path() {
-        let steps = "* [Locks](docs/lock.md#rust): rename.\n* See docs/gone.md.\n* [Index](docs/README.md)";
-        let pages = excused(&format!("## 0.2.0\n\n### Upgrading\n\n{steps}"));
-        assert_eq!(pages, ["docs/lock.md", "docs/gone.md", "docs/README.md"]);
-    }
-
-    #[test]
-    fn only_the_upgrade_steps_of_newer_entries_count() {
-        let entries = "## 0.3.0\n\n### Upgrading\n\na.md\n\n## 0.2.1\n\nb.md\n\n### Changed\n\nc.md\n\n\
-                       ## 0.2.0\n\n### Upgrading\n\nd.md\n\n### Fixed\n\ne.md";
-        assert_eq!(excused(entries), ["a.md", "d.md"]);
-        assert_eq!(excused(""), [""; 0]);
-    }
-
-    #[test]
-    fn the_changelog_must_have_the_release() {
-        assert!(with_upgrade_steps("# Changelog\n\n## 0.2.0\n\n### Upgrading\n\na.md\n", RELEASED).is_err());
-    }
 
     #[test]
     #[cfg(unix)]
