@@ -8,9 +8,9 @@ use std::process::Command;
 use std::time::SystemTime;
 
 use crate::files::failed;
-use crate::package;
 use crate::run::{DEPENDENCY_PROFILE, cargo_command, command, git, run, target};
 use crate::tools::setup;
+use crate::{package, rust_tabs};
 
 /// The previous release. Upgrade tests mix its nodes and tabs with today's.
 pub const PREVIOUS: &str = "f597ab10796770f31559d7d4a8682a4d2c27b25d";
@@ -140,9 +140,11 @@ fn build_command(source: &Path) -> Command {
             "--profile=test",
             "--workspace",
             "--exclude=paxoskv-bench",
+            "--exclude=paxoskv-bindgen",
             "--bin=paxoskv",
             "--example=echo",
         ])
+        .args(rust_tabs::EXCLUDED)
         .args(["--no-default-features", "--features=paxoskv/cli"])
         .args(
             ["paxoskv", "paxoskv-core"]

@@ -41,19 +41,26 @@ const NODE_BUILD: Build = Build { folder: FOR_NODE, features: "node", budget: No
 const WEBRTC: &str = "webrtc";
 const FOR_NODE: &str = "node";
 
+/// Whether `wasm-opt` shrinks the modules that browsers download, as it does in a release.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Finish {
+    Shrunk,
+    Plain,
+}
+
 impl Build {
     /// The directory of its module and bindings.
     fn made(&self) -> PathBuf {
         target().join("web/made").join(self.folder)
     }
 
-    fn compile(&self) -> Result<(), String> {
+    fn compile(&self, finish: Finish) -> Result<(), String> {
         // Data lies above the stack, so a small stack also shortens its addresses.
         let flags: &[&str] = if ["", "ws"].contains(&self.folder) { &[workerd::SMALL_STACK] } else { &[] };
         let features = ["--locked", "--no-default-features", "--features=_npm", "--features", self.features];
         // Linking uses one core, which leaves another for the generator of the bindings.
         let (module, generator) = both(|| compile_in(root(), &features, flags), compile::bindgen);
-        let is_shrunk = self.budget.is_some() && wasm_opt::is_available();
+        let is_shrunk = finish == Finish::Shrunk && self.budget.is_some() && wasm_opt::is_available();
         let bind = if is_shrunk { compile::bind_and_shrink } else { bind };
         bind(&generator.and(module)?, &self.made(), "paxoskv")
     }
@@ -75,7 +82,7 @@ pub fn node_only() -> PathBuf {
 ///
 /// A step failed, or a build is over its budget.
 pub fn build() -> Result<(), String> {
-    assemble()?;
+    assemble(Finish::Shrunk)?;
     if !wasm_opt::is_available() {
         println!(
             "Install Node.js and npm to shrink the WebAssembly, check its size, use paxoskv/node, and use workerd \
@@ -90,7 +97,7 @@ pub fn build() -> Result<(), String> {
 pub(crate) fn build_for_node() -> Result<(), String> {
     setup::target()?;
     NODE.need().and(NPM.need())?;
-    let (compiled, installed) = both(|| NODE_BUILD.compile(), npm::install_tools);
+    let (compiled, installed) = both(|| NODE_BUILD.compile(Finish::Plain), npm::install_tools);
     compiled.and(installed)?;
     layout::node_only(&folder().join("pkg"))?;
     println!("web/pkg has paxoskv/node. For browsers and Workers, run `cargo xtask web`.");
@@ -98,9 +105,9 @@ pub(crate) fn build_for_node() -> Result<(), String> {
 }
 
 /// Builds the package, whatever its size.
-pub(crate) fn assemble() -> Result<(), String> {
+pub(crate) fn assemble(finish: Finish) -> Result<(), String> {
     setup::target()?;
-    BUILDS.iter().try_for_each(Build::compile)?;
+    BUILDS.iter().try_for_each(|build| build.compile(finish))?;
     layout::node_only(&node_only())?;
     layout::all_entries(&folder().join("pkg"))
 }

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use super::nextest::{self, Tier};
 use super::part::{Part, Queue};
-use super::{e2e, native, node, previous_manual, seed, wasm};
+use super::{e2e, long_tier, native, node, previous_manual, wasm};
 use crate::history::{self, PREVIOUS, future};
-use crate::package::{sizes, tarball};
+use crate::package::{Finish, sizes, tarball};
 use crate::published::{self, unpacked};
 use crate::releases::dist;
 use crate::run::all_errors;
@@ -52,12 +52,17 @@ fn deterministic() -> Vec<Part> {
     ]
 }
 
+/// `wasm-opt` takes minutes, so only a run with the long tier tests the package exactly as it is shipped.
+fn build_package() -> Result<(), String> {
+    let finish = if long_tier::is_in_run() { Finish::Shrunk } else { Finish::Plain };
+    package::assemble(finish).and_then(|()| future::package())
+}
+
 fn builds() -> Vec<Part> {
     let build = |name, run| Part::new(name, run).queue(Queue::Builds);
     let package = |name, run| Part::new(name, run).needs(&[Wasm]).queue(Queue::Packages);
     vec![
-        package("build/package", || package::assemble().and_then(|()| future::package()))
-            .needs(&[Tools(&[NODE, NPM])]),
+        package("build/package", build_package).needs(&[Tools(&[NODE, NPM])]),
         package("build/examples", package::build_examples).after(&["build/package"]),
         build("build/previous", history::build_programs).after(&["build/native"]).needs(&[Commit(PREVIOUS)]),
         build("build/bindings", wasm::build_bindings).needs(BINDGEN),
@@ -103,7 +108,6 @@ fn end_to_end() -> Vec<Part> {
         Part::new("wasm/bindings", || wasm::bindings(wasm::CHROME))
             .needs(WASM_IN_BROWSERS)
             .after(&["build/bindings"]),
-        Part::new("npm/sizes", sizes::check).after(&["build/package"]),
         Part::new("npm/types", package::check_types).after(&["build/examples"]).queue(Queue::Waiting),
         npm("npm/node", || node::test(Tier::Ci)).queue(Queue::Waiting),
         browsers("e2e/tabs", || e2e::tabs(Tier::Ci)).after(&["build/rust-tabs"]),
@@ -129,6 +133,7 @@ fn long_background() -> Vec<Part> {
 fn long() -> Vec<Part> {
     let other_builds = ["build/previous-package", "build/rust-tabs"];
     vec![
+        Part::new("long/sizes", sizes::check).after(&["build/package"]),
         python("long/tooz", || integrations::tooz(&nextest::program())),
         python("long/patroni", || integrations::patroni(&nextest::program())).needs(&[Tools(&[POSTGRES])]),
         python("compare/patroni-etcd", integrations::patroni_on_etcd).needs(&[Tools(&[POSTGRES])]),
@@ -145,7 +150,7 @@ fn long() -> Vec<Part> {
         .needs(&[Tools(&[NODE])])
         .after(&["build/bindings", "build/wasm-tests"]),
         browsers("long/chromium", || node::chromium(Tier::Rest)),
-        browsers("long/random-tabs", || node::random_tabs(seed::current()?)),
+        browsers("long/random-tabs", || node::random_tabs(long_tier::seed()?)),
         browsers("long/devices", || e2e::devices(Tier::Rest)).needs(NAMESPACES).needs(&[Tools(&[COTURN])]),
         browsers("long/tabs", || e2e::tabs(Tier::Rest)).after(&other_builds).after(&["build/chat"]),
         browsers("long/previous-manual", previous_manual::run)
@@ -176,7 +181,7 @@ fn long_builds() -> Vec<Part> {
             .after(&["build/crates"]),
         Part::new("long/site", site::test).needs(&[Commit("HEAD"), Tools(&[CHROMIUM, MDBOOK, NODE, NPM])]),
         Part::new("long/benchmarks", native::benchmarks),
-        Part::new("long/fuzz", || fuzz::test(seed::current()?)).needs(&[Tools(&[CXX])]),
+        Part::new("long/fuzz", || fuzz::test(long_tier::seed()?)).needs(&[Tools(&[CXX])]),
         native("long/packages", packages)
             .needs(NAMESPACES)
             .needs(&[Wasm, Commit("HEAD")])

@@ -8,17 +8,17 @@
 //! | `nextest` | building the native tests, and running those of a tier |
 //! | `e2e`, `native`, `node`, `wasm` | what the parts do |
 //! | `previous_manual` | the previous release's manual against today's build |
-//! | `seed` | the long tier's seed |
+//! | `long_tier` | the long tier's seed |
 
 mod e2e;
 mod list;
+mod long_tier;
 mod native;
 mod nextest;
 mod node;
 mod part;
 mod previous_manual;
 pub mod process;
-mod seed;
 pub mod summary;
 mod wasm;
 
@@ -56,7 +56,7 @@ pub fn test(options: &Options) -> Result<Summary, String> {
     let mut parts = with_builds(&all, &select(&all, options)?);
     parts.retain(|part| !options.except.iter().any(|name| part.is_in(name)));
 
-    let seed = parts.iter().any(|part| part.is_in("long")).then(seed::current).transpose()?;
+    let seed = parts.iter().any(|part| part.is_in("long")).then(long_tier::seed).transpose()?;
     let runner = process::Runner::new(seed)?;
     let ready = OnceLock::new();
     let rows = std::thread::scope(|scope| {

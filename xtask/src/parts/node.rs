@@ -20,10 +20,16 @@ const LONG: &[&str] = &[
     BROWSER,
     "instances/guest.test.mjs",
     "instances/rolling.test.mjs",
+    "instances/signals.test.mjs",
+    "instances/strangers.test.mjs",
+    "instances/tls.test.mjs",
     "package/exit.test.mjs",
     "package/loaders.test.mjs",
     "package/service.test.mjs",
     "package/signals.test.mjs",
+    "rooms/joining.test.mjs",
+    "rooms/regulars.test.mjs",
+    "rooms/successors.test.mjs",
     "slow",
 ];
 

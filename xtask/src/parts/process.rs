@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::part::{Part, Queue};
 use super::summary::{Outcome, Row};
-use super::{list, seed};
+use super::{list, long_tier};
 use crate::files::{read, write};
 use crate::run::{command, output, run_captured};
 
@@ -99,8 +99,9 @@ impl Runner {
         let (reports, started) = (self.reports.path().join(part.name), Instant::now());
         let mut process = at_priority_of(part.queue, &self.xtask);
         process.args(["part", "--measure", part.name]).arg(&reports);
+        process.envs(self.seed.map(|_| (long_tier::IN_RUN, "1")));
         if let Some(seed) = self.seed.filter(|_| part.is_in("long")) {
-            process.env(seed::VARIABLE, seed.to_string());
+            process.env(long_tier::SEED, seed.to_string());
         }
         let result = if part.queue == Queue::Tests {
             crate::run::run(&mut process)

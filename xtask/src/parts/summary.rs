@@ -75,7 +75,7 @@ impl fmt::Display for Summary {
         let cpu: Duration = self.rows.iter().filter_map(|row| row.cpu).sum();
         writeln!(f, "{:<34} {:>4} s {:>5} s CPU", "total", self.time.as_secs(), cpu.as_secs())?;
         if let Some(seed) = self.seed {
-            writeln!(f, "the long tier ran with {}={seed}", super::seed::VARIABLE)?;
+            writeln!(f, "the long tier ran with {}={seed}", super::long_tier::SEED)?;
         }
         let passed = self.rows.iter().filter(|row| row.outcome == Outcome::Passed).count();
         let failed = self.failed();

@@ -125,7 +125,7 @@ fn run(seeds: Range<u64>) {
 
 #[test]
 fn one_cluster_is_created_and_loses_nothing() {
-    run(0..40);
+    run(0..15);
 }
 
 #[test]

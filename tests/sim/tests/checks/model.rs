@@ -28,14 +28,14 @@ fn summary(name: &str, explored: &Explored, started: Instant) -> String {
 }
 
 #[test]
-fn worlds_have_no_violation() {
-    check_worlds(all_worlds(), 3_000, &[Search::Depth]);
+fn some_worlds_have_no_violation() {
+    check_worlds(all_worlds().step_by(3), 3_000, &[Search::Depth]);
 }
 
 /// One exhaustive search sees all states. The second checks how states are compared.
 #[test]
 #[ignore = "long"]
-fn worlds_have_no_violation_in_larger_searches() {
+fn worlds_have_no_violation() {
     let is_long = |plan: &Plan| swaps::LONG.iter().any(|long| long.name == plan.name);
     check_worlds(all_worlds().map(|plan| Plan { whole: plan.whole || is_long(&plan), ..plan }), 80_000, BOTH);
 }

@@ -48,8 +48,9 @@ fn assert_objects(rule: Rule, kind: u64) {
 
 /// One test for each rule, with the first seed of the kind of run that exercises it.
 macro_rules! objects {
-    ($($test:ident: $rule:ident, $kind:expr;)*) => {
+    ($($(#[$tier:meta])? $test:ident: $rule:ident, $kind:expr;)*) => {
         $(#[test]
+        $(#[$tier])?
         fn $test() {
             assert_objects(Rule::$rule, $kind);
         })*
@@ -84,7 +85,6 @@ objects! {
     receipts_leave_a_horizon: ReceiptsLeaveAHorizon, HOT_KEYS;
     retries_are_marked: RetriesAreMarked, HOT_KEYS;
     inquiries_ask_all_seats: InquiriesAskAllSeats, HOT_KEYS;
-    inquiries_end_with_term: InquiriesEndWithTerm, HOT_KEYS;
     catch_up_with_receipts: CatchUpWithReceipts, HOT_KEYS;
     catch_up_with_horizons: CatchUpWithHorizons, HOT_KEYS;
     no_votes_after_an_end: NoVotesAfterAnEnd, HOT_KEYS;
@@ -100,8 +100,15 @@ objects! {
     compaction_needs_quorum: CompactionNeedsQuorum, FORGETTING;
     bound_seats_are_silent: BoundSeatsAreSilent, FORGETTING;
     persist_bound: PersistBound, FORGETTING;
-    raise_to_floor: RaiseToFloor, FORGETTING;
     keep_entries_in_force: KeepEntriesInForce, FORGETTING;
     floor_never_falls: FloorNeverFalls, FORGETTING;
     forget_at_floor: ForgetAtFloor, FORGETTING;
+}
+
+// These take many schedules. In CI, scripted tests cover their rules.
+objects! {
+    #[ignore = "long"]
+    inquiries_end_with_term: InquiriesEndWithTerm, HOT_KEYS;
+    #[ignore = "long"]
+    raise_to_floor: RaiseToFloor, FORGETTING;
 }
