@@ -1,10 +1,11 @@
 //! Random requests to the lock and session routes of three nodes, compared with a reference model.
 //!
-//! `PAXOSKV_TEST_SEED` plays one other seed.
+//! `PAXOSKV_TEST_SEED` chooses the first seed.
 
 use fastrand::Rng;
 use paxoskv_harness::http::Answer;
 use paxoskv_harness::processes::Cluster;
+use paxoskv_support::dice::seeds_of_commit;
 
 use crate::http::sessions::{at, session_of};
 
@@ -137,8 +138,7 @@ impl Run<'_> {
 #[test]
 fn locks_and_sessions_follow_the_model() {
     let cluster = Cluster::up(&[]);
-    let chosen = std::env::var("PAXOSKV_TEST_SEED").map(|seed| seed.parse().unwrap());
-    for seed in chosen.map_or(0..=11, |seed| seed..=seed) {
+    for seed in seeds_of_commit(12) {
         let (random, model, ids) = (Rng::with_seed(seed), Model::default(), Vec::new());
         let mut run = Run { cluster: &cluster, seed, random, model, ids };
         run.open();

@@ -8,6 +8,7 @@ use paxoskv_core::wire::{Claim, write_frame};
 use paxoskv_core::{NodeId, Opening, Seat, StoreId};
 use paxoskv_harness::processes::{Cluster, PATIENCE};
 use paxoskv_links::Preface;
+use paxoskv_support::dice::seeds_of_commit;
 use paxoskv_support::messages::{greeting, messages};
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, RngSeed, TestRng, TestRunner};
@@ -27,7 +28,8 @@ struct Hostile {
 
 impl Hostile {
     /// The same every time.
-    fn new(seed: u64) -> Self {
+    fn new(test: u64) -> Self {
+        let seed = seeds_of_commit(1).start + test;
         let config = Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() };
         let mut bytes = [0; 32];
         bytes[..8].copy_from_slice(&seed.to_le_bytes());
