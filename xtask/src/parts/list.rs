@@ -103,7 +103,10 @@ fn browsers(name: &'static str, run: Run) -> Part {
 fn end_to_end() -> Vec<Part> {
     vec![
         processes("e2e/cluster", || e2e::cluster(Tier::Ci)),
-        processes("e2e/network", || e2e::network(Tier::Ci)).needs(NAMESPACES).after(&["build/package"]),
+        native("e2e/network", || e2e::network(Tier::Ci))
+            .needs(NAMESPACES)
+            .needs(&[SCRIPTS])
+            .after(&["build/package"]),
         python("e2e/python", || integrations::sample(&nextest::program())),
         Part::new("wasm/bindings", || wasm::bindings(wasm::CHROME))
             .needs(WASM_IN_BROWSERS)
@@ -112,7 +115,6 @@ fn end_to_end() -> Vec<Part> {
         npm("npm/node", || node::test(Tier::Ci)).queue(Queue::Waiting),
         browsers("e2e/tabs", || e2e::tabs(Tier::Ci)).after(&["build/rust-tabs"]),
         browsers("e2e/devices", || e2e::devices(Tier::Ci)).needs(NAMESPACES),
-        browsers("npm/chromium", || node::chromium(Tier::Ci)),
     ]
 }
 
@@ -149,7 +151,7 @@ fn long() -> Vec<Part> {
         .needs(WASM_IN_BROWSERS)
         .needs(&[Tools(&[NODE])])
         .after(&["build/bindings", "build/wasm-tests"]),
-        browsers("long/chromium", || node::chromium(Tier::Rest)),
+        browsers("long/chromium", node::chromium),
         browsers("long/random-tabs", || node::random_tabs(long_tier::seed()?)),
         browsers("long/devices", || e2e::devices(Tier::Rest)).needs(NAMESPACES).needs(&[Tools(&[COTURN])]),
         browsers("long/tabs", || e2e::tabs(Tier::Rest)).after(&other_builds).after(&["build/chat"]),

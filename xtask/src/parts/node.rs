@@ -12,10 +12,9 @@ const TESTS: &str = "web/tests";
 /// The tests in this directory drive Chromium, so they run one file at a time.
 const BROWSER: &str = "browser";
 
-const LOGOUT: &str = "browser/logout.test.mjs";
 const RANDOM: &str = "browser/random.test.mjs";
 
-/// CI leaves out these files and directories, except [`LOGOUT`].
+/// CI leaves out these files and directories.
 const LONG: &[&str] = &[
     BROWSER,
     "instances/guest.test.mjs",
@@ -39,9 +38,10 @@ pub(super) fn test(tier: Tier) -> Result<(), String> {
     run(&files, &[])
 }
 
-pub(super) fn chromium(tier: Tier) -> Result<(), String> {
-    let files =
-        files(tier)?.into_iter().filter(|file| file.starts_with(path(BROWSER)) && *file != path(RANDOM));
+pub(super) fn chromium() -> Result<(), String> {
+    let files = files(Tier::Rest)?
+        .into_iter()
+        .filter(|file| file.starts_with(path(BROWSER)) && *file != path(RANDOM));
     all_errors(files.map(|file| run(&[file], &[])))
 }
 
@@ -74,7 +74,7 @@ fn path(name: &str) -> PathBuf {
 /// The test files of a tier. Those for workerd are started by `tests/e2e/npm`.
 fn files(tier: Tier) -> Result<Vec<PathBuf>, String> {
     let mut files = files_at(&root().join(TESTS))?;
-    let is_long = |file: &Path| file != path(LOGOUT) && LONG.iter().any(|long| file.starts_with(path(long)));
+    let is_long = |file: &Path| LONG.iter().any(|long| file.starts_with(path(long)));
     files.retain(|file| is_long(file) == (tier != Tier::Ci));
     files.sort();
     Ok(files)
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn every_named_test_exists() {
-        for name in LONG.iter().chain(&[LOGOUT, RANDOM]) {
+        for name in LONG.iter().chain(&[RANDOM]) {
             assert!(path(name).exists(), "{name}");
         }
     }
