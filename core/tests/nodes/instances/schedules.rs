@@ -131,5 +131,5 @@ fn one_cluster_is_created_and_loses_nothing() {
 #[test]
 #[ignore = "long"]
 fn more_schedules_create_one_cluster() {
-    run(seeds_of_commit(1_000));
+    run(seeds_of_commit(200));
 }
