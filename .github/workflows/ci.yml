@@ -17,7 +17,7 @@ env:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    # On two cores, a run takes under 45 minutes. At night, the long tier adds about two hours.
+    # On two cores, the budget is 45 minutes for a run, and about two hours more for the long tier at night.
     timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 330 || 90 }}
     container:
       # The tests install Debian's browsers, and create network namespaces.
