@@ -1,4 +1,4 @@
-//! Fuzzing: the targets in `fuzz/targets`, with libFuzzer, which the crate libfuzzer-sys brings along.
+//! Fuzzing: the targets in `tests/fuzz/targets`, with libFuzzer, which the crate libfuzzer-sys brings along.
 //!
 //! The pinned toolchain has all that it takes: LLVM counts which branches are taken (`-C passes=sancov-module`), and the
 //! engine keeps the inputs that take new ones. What is compiled so goes into a folder of its own. A C++ compiler is needed.
@@ -9,6 +9,8 @@ use std::process::{Command, Stdio};
 use std::thread;
 
 use crate::run::{DEPENDENCY_PROFILE, all_errors, cargo_command, host, root, run, rust_files, target};
+
+const MANIFEST: &str = "tests/fuzz/Cargo.toml";
 
 /// What the compiler does for coverage, as cargo-fuzz has it.
 const COVERAGE: &str = "--cfg fuzzing -C passes=sancov-module -C codegen-units=1 \
@@ -45,7 +47,7 @@ pub struct Plan {
 ///
 /// What failed, and how to run it again.
 pub fn fuzz(plan: &Plan) -> Result<(), String> {
-    let all = rust_files("fuzz/targets")?;
+    let all = rust_files("tests/fuzz/targets")?;
     let chosen: Vec<&String> =
         all.iter().filter(|name| plan.target.as_ref().is_none_or(|target| target == *name)).collect();
     if chosen.is_empty() {
@@ -81,14 +83,14 @@ pub(crate) fn test(seed: u32) -> Result<(), String> {
 ///
 /// That something is wrong.
 pub fn check() -> Result<(), String> {
-    let manifest = ["--manifest-path", "fuzz/Cargo.toml"];
+    let manifest = ["--manifest-path", MANIFEST];
     run(cargo_command().current_dir(root()).arg("fmt").args(manifest).args(["--", "--check"]))
 }
 
 /// Lints the targets without compiling the engine.
 pub(crate) fn clippy() -> Result<(), String> {
     run(cargo_command()
-        .args(["clippy", "--locked", "--manifest-path", "fuzz/Cargo.toml", "--target-dir"])
+        .args(["clippy", "--locked", "--manifest-path", MANIFEST, "--target-dir"])
         .arg(target())
         .args(DEPENDENCY_PROFILE)
         .args(["--", "-D", "warnings"])
@@ -104,7 +106,7 @@ pub(crate) fn build(only: Option<&str>) -> Result<PathBuf, String> {
     let mut command = cargo_command();
     command
         .current_dir(root())
-        .args(["build", "--locked", "--manifest-path", "fuzz/Cargo.toml", "--target", &host, "--target-dir"])
+        .args(["build", "--locked", "--manifest-path", MANIFEST, "--target", &host, "--target-dir"])
         .arg(&folder)
         .env("RUSTFLAGS", COVERAGE);
     match only {
@@ -135,7 +137,7 @@ fn explore(folder: &Path, name: &str, plan: &Plan) -> Result<(), String> {
         .arg(&grown)
         .stdout(Stdio::null())
         .stderr(Stdio::piped());
-    let committed = root().join("fuzz/corpus").join(name);
+    let committed = root().join("tests/fuzz/corpus").join(name);
     if committed.is_dir() {
         command.arg(committed);
     }

@@ -88,7 +88,7 @@ enum Task {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
-    /// Fuzz the parsers: all targets in `fuzz/targets`, or one.
+    /// Fuzz the parsers: all targets in `tests/fuzz/targets`, or one.
     Fuzz {
         /// The target.
         target: Option<String>,

@@ -31,7 +31,7 @@ const LAYERED: &[&str] = &["core"];
 const FOREIGN: &[&str] = &["target", "node_modules", "pkg"];
 
 /// A crate that is a workspace of its own.
-const APART: &str = "fuzz";
+const APART: &str = "tests/fuzz";
 
 /// Checks all crates of the workspace, and the fuzz targets.
 ///

@@ -18,10 +18,10 @@ use paxoskv_links::{Handshake, Secret};
 
 // The transport's own files, without the swarm.
 #[allow(dead_code, missing_docs, unreachable_pub)]
-#[path = "../../transport-libp2p/src/frames.rs"]
+#[path = "../../../transport-libp2p/src/frames.rs"]
 mod frames;
 #[allow(dead_code, missing_docs, unreachable_pub)]
-#[path = "../../transport-libp2p/src/proofs.rs"]
+#[path = "../../../transport-libp2p/src/proofs.rs"]
 mod proofs;
 
 use frames::Frames;
