@@ -55,8 +55,6 @@ mod allowance;
 mod behaviour;
 #[cfg(feature = "swarm")]
 mod config;
-#[cfg(feature = "swarm")]
-mod deprecated;
 mod error;
 pub mod frames;
 #[cfg(feature = "swarm")]
@@ -76,8 +74,6 @@ pub use behaviour::Fault;
 pub use behaviour::{Behaviour, BehaviourConfig, Event, Libp2pTransport};
 #[cfg(feature = "swarm")]
 pub use config::{BadRelay, Libp2pConfig, Reachability, Relay};
-#[cfg(feature = "swarm")]
-pub use deprecated::*;
 pub use error::SetupError;
 #[cfg(feature = "swarm")]
 pub use identity::{BadIdentity, Identity};

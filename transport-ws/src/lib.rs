@@ -40,7 +40,6 @@
 //! ```
 
 pub mod address;
-mod deprecated;
 #[doc(hidden)]
 pub mod peers;
 pub mod relay;
@@ -55,7 +54,6 @@ mod native;
 pub use browser::Remote;
 #[cfg(target_family = "wasm")]
 pub use browser::WebSockets;
-pub use deprecated::*;
 #[cfg(not(target_family = "wasm"))]
 #[doc(hidden)]
 pub use native::CertificateStatus;
