@@ -1,4 +1,4 @@
-//! The chunks that a resumable link may have to send again.
+//! The chunks that a spliced link may have to send again.
 
 use std::collections::VecDeque;
 

@@ -47,8 +47,7 @@ struct Incoming {
 
 struct Outgoing {
     from_link: mpsc::Receiver<Vec<u8>>,
-    /// `None` unless the link is resumable.
-    backlog: Option<Backlog>,
+    backlog: Backlog,
     budget: usize,
 }
 
@@ -57,15 +56,13 @@ impl Chunks {
         to_link: mpsc::Sender<io::Result<Vec<u8>>>,
         from_link: mpsc::Receiver<Vec<u8>>,
         budget: usize,
-        is_resumable: bool,
     ) -> Self {
-        let outgoing = Outgoing { from_link, backlog: is_resumable.then(Backlog::default), budget };
+        let outgoing = Outgoing { from_link, backlog: Backlog::default(), budget };
         Self { incoming: Incoming { to_link, count: 0, budget }, outgoing }
     }
 
-    /// Exchanges the counts with which a resumable link starts each later stream.
+    /// Exchanges the counts with which each later stream starts.
     pub(super) async fn resume(&mut self, stream: &mut Stream) -> Result<(), Stop> {
-        let Some(backlog) = &mut self.outgoing.backlog else { return Ok(()) };
         let mut theirs = [0; 8];
         let exchange = async {
             stream.write_all(&self.incoming.count.to_be_bytes()).await?;
@@ -73,7 +70,7 @@ impl Chunks {
             stream.read_exact(&mut theirs).await
         };
         exchange.await.map_err(|_| Stop::Lost)?;
-        backlog.rewind(u64::from_be_bytes(theirs)).then_some(()).ok_or(Stop::Ended)
+        self.outgoing.backlog.rewind(u64::from_be_bytes(theirs)).then_some(()).ok_or(Stop::Ended)
     }
 
     /// Uses a stream until the `next` is there. `half_used` is notified once either side has used half its budget.
@@ -82,11 +79,9 @@ impl Chunks {
         stream: Stream,
         next: impl Future<Output = ()>,
         half_used: &Notify,
-        on_chunk: impl FnMut(),
     ) -> Stop {
         let (reader, writer) = stream.split();
-        let reading =
-            pin!(async { self.incoming.read(reader, half_used, on_chunk).await.unwrap_or(Stop::Lost) });
+        let reading = pin!(async { self.incoming.read(reader, half_used).await.unwrap_or(Stop::Lost) });
         let writing =
             pin!(async { self.outgoing.write(writer, half_used, next).await.unwrap_or(Stop::Lost) });
         // Reading is never cancelled, so the count is exact.
@@ -102,17 +97,11 @@ impl Chunks {
 }
 
 impl Incoming {
-    async fn read(
-        &mut self,
-        mut reader: impl AsyncRead + Unpin,
-        half_used: &Notify,
-        mut on_chunk: impl FnMut(),
-    ) -> io::Result<Stop> {
+    async fn read(&mut self, mut reader: impl AsyncRead + Unpin, half_used: &Notify) -> io::Result<Stop> {
         let mut used = 0_usize;
         loop {
             let mut length = [0; 2];
             reader.read_exact(&mut length).await?;
-            on_chunk();
             let mut chunk = match u16::from_be_bytes(length) {
                 MOVES => return Ok(Stop::Moved),
                 ENDS => return Ok(Stop::Ended),
@@ -134,12 +123,11 @@ impl Incoming {
 impl Outgoing {
     /// Returns `None` once the link has closed.
     async fn next_chunk(&mut self) -> Option<Vec<u8>> {
-        let Some(backlog) = &mut self.backlog else { return self.from_link.next().await };
-        let chunk = match backlog.take_unsent() {
+        let chunk = match self.backlog.take_unsent() {
             Some(chunk) => chunk,
             None => self.from_link.next().await?,
         };
-        backlog.record_sent(chunk.clone());
+        self.backlog.record_sent(chunk.clone());
         Some(chunk)
     }
 
@@ -167,9 +155,7 @@ impl Outgoing {
                 half_used.notify_one();
             }
         }
-        if self.backlog.is_some() {
-            let _ = writer.write_all(&ENDS.to_be_bytes()).await;
-        }
+        let _ = writer.write_all(&ENDS.to_be_bytes()).await;
         let _ = writer.close().await;
         Ok(Stop::Ended)
     }

@@ -7,7 +7,6 @@ use libp2p::multiaddr::Protocol;
 use libp2p::swarm::ConnectionId;
 use libp2p::{Multiaddr, PeerId, relay};
 
-use super::framing::Framing;
 use super::report::StreamReply;
 use crate::address::is_relayed;
 
@@ -51,7 +50,7 @@ pub(super) type Limits = HashMap<PeerId, Option<Limit>>;
 #[derive(Default)]
 pub(super) struct Circuits {
     pub(super) limits: Limits,
-    awaited: HashMap<ConnectionId, (Framing, StreamReply)>,
+    awaited: HashMap<ConnectionId, StreamReply>,
 }
 
 impl Circuits {
@@ -82,17 +81,17 @@ impl Circuits {
         self.limits.get(&relay.filter(|_| is_relayed(way))?).copied().unwrap_or(Some(Limit::default()))
     }
 
-    pub(super) fn await_stream(&mut self, id: ConnectionId, framing: Framing, reply: StreamReply) {
-        self.awaited.insert(id, (framing, reply));
+    pub(super) fn await_stream(&mut self, id: ConnectionId, reply: StreamReply) {
+        self.awaited.insert(id, reply);
     }
 
-    /// The framing of the link that waits for this circuit, if any.
-    pub(super) fn awaited(&self, id: ConnectionId) -> Option<Framing> {
-        self.awaited.get(&id).map(|(framing, _)| *framing)
+    /// Whether a link waits for this circuit.
+    pub(super) fn is_awaited(&self, id: ConnectionId) -> bool {
+        self.awaited.contains_key(&id)
     }
 
     pub(super) fn take_reply(&mut self, id: ConnectionId) -> Option<StreamReply> {
-        self.awaited.remove(&id).map(|(_, reply)| reply)
+        self.awaited.remove(&id)
     }
 }
 

@@ -7,8 +7,6 @@ pub enum Framing {
     Plain,
     /// A part of a link that moves from circuit to circuit.
     Spliced,
-    /// The same for a link that also survives the loss of a circuit.
-    Resumable,
 }
 
 /// Its protocol ID.
@@ -16,8 +14,7 @@ impl AsRef<str> for Framing {
     fn as_ref(&self) -> &str {
         match self {
             Self::Plain => "/paxoskv/1",
-            Self::Spliced => "/paxoskv/spliced/1",
-            Self::Resumable => "/paxoskv/spliced/2",
+            Self::Spliced => "/paxoskv/spliced/2",
         }
     }
 }

@@ -27,12 +27,13 @@ use super::succession::{Legacy, Owner};
 /// follows the connection's round trip.
 pub(crate) const NEGOTIATION_CEILING: Duration = Duration::from_secs(80);
 
-/// The framings to negotiate, in order of preference.
+/// The framings to negotiate.
 #[derive(Clone, Copy, Debug)]
 pub struct Framings(&'static [Framing]);
 
 impl Framings {
-    const ALL: Self = Self(&[Framing::Resumable, Framing::Spliced, Framing::Plain]);
+    /// Any connection accepts both, because the two sides may know different limits of a relay.
+    const ALL: Self = Self(&[Framing::Spliced, Framing::Plain]);
 }
 
 impl UpgradeInfo for Framings {
@@ -72,15 +73,12 @@ pub struct Open {
 }
 
 impl Open {
-    /// The first stream of a link. Nodes of protocol version 9 cannot splice.
-    pub(super) fn link(is_limited: bool, timeout: Duration) -> Self {
-        Self { framings: if is_limited { Framings::ALL } else { Framings(&[Framing::Plain]) }, timeout }
+    pub(super) fn plain(timeout: Duration) -> Self {
+        Self { framings: Framings(&[Framing::Plain]), timeout }
     }
 
-    pub(super) fn continuation(framing: Framing, timeout: Duration) -> Self {
-        let only: &[Framing] =
-            if framing == Framing::Resumable { &[Framing::Resumable] } else { &[Framing::Spliced] };
-        Self { framings: Framings(only), timeout }
+    pub(super) fn spliced(timeout: Duration) -> Self {
+        Self { framings: Framings(&[Framing::Spliced]), timeout }
     }
 }
 

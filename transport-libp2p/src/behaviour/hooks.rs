@@ -73,8 +73,8 @@ impl NetworkBehaviour for Behaviour {
     ) -> Result<Handler, ConnectionDenied> {
         let path = Path::of(address);
         let facts = self.established(id, peer, address, path);
-        let first = if let Some(framing) = self.circuits.awaited(id) {
-            Some(Open::continuation(framing, facts.allowed))
+        let first = if self.circuits.is_awaited(id) {
+            Some(Open::spliced(facts.allowed))
         } else {
             if path == Path::Relayed && cfg!(not(target_family = "wasm")) {
                 self.connections.entry(id).and_modify(|known| known.linger = Linger::WhenRetired);

@@ -71,7 +71,6 @@ mod tests {
 
     use super::*;
     use crate::BehaviourConfig;
-    use crate::behaviour::framing::Framing;
 
     type Step = fn(&mut Behaviour, PeerId, ConnectionId);
 
@@ -84,12 +83,7 @@ mod tests {
 
     fn needs_circuit(behaviour: &mut Behaviour, peer: PeerId) {
         let (reply, _) = tokio::sync::oneshot::channel();
-        behaviour.handle_report(Report::NeedsCircuit {
-            peer,
-            way: way(),
-            framing: Framing::Resumable,
-            reply,
-        });
+        behaviour.handle_report(Report::NeedsCircuit { peer, way: way(), reply });
     }
 
     /// Dials a circuit and retires it between two steps. Returns the virtual time until it is closed.

@@ -67,7 +67,7 @@ async fn establish(
     let broken = |error: &dyn std::fmt::Display| Failure::Broken(error.to_string());
     let mut stream: Box<dyn Bytes> = match opened.framing {
         Framing::Plain => Box::new(stream),
-        Framing::Spliced | Framing::Resumable => {
+        Framing::Spliced => {
             match splice::start(hub, opened, stream).await.map_err(|error| broken(&error))? {
                 Some(spliced) => Box::new(spliced),
                 None => return Ok(None),
@@ -114,7 +114,7 @@ async fn transfer(
 }
 
 async fn warn_if_limited(opened: &Opened) -> LinkEnd {
-    if opened.framing != Framing::Plain {
+    if opened.framing == Framing::Spliced {
         sleep_until(Instant::now() + PUNCHING).await;
         tracing::warn!(
             peer = %opened.link.peer,

@@ -379,7 +379,8 @@ impl Behaviour {
 
     fn opening(&self, id: ConnectionId) -> Option<Open> {
         let facts = &self.connections.get(&id)?.facts;
-        Some(Open::link(self.circuits.limit_of(&facts.remote).is_some(), facts.allowed))
+        let is_limited = self.circuits.limit_of(&facts.remote).is_some();
+        Some(if is_limited { Open::spliced(facts.allowed) } else { Open::plain(facts.allowed) })
     }
 
     fn open_link(&mut self, id: ConnectionId) {

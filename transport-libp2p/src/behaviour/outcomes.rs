@@ -26,10 +26,10 @@ impl Behaviour {
             Report::Spliced { connection } => self.set_incoming(connection, Incoming::None),
             Report::Retired { peer, connection } => self.retire(peer, connection),
             Report::Lingered { peer, connection } => _ = self.close_if_own(peer, connection),
-            Report::NeedsCircuit { peer, way, framing, reply } => {
+            Report::NeedsCircuit { peer, way, reply } => {
                 self.stop_lingering(peer);
                 let opts = dial_options(Some(peer), &way, &mut self.book);
-                self.circuits.await_stream(opts.connection_id(), framing, reply);
+                self.circuits.await_stream(opts.connection_id(), reply);
                 self.own_dials.insert(opts.connection_id());
                 self.actions.push_back(ToSwarm::Dial { opts });
             }

@@ -8,7 +8,6 @@ use paxoskv_core::transport::CloseReason;
 use paxoskv_links::{Failure, LinkEnd, Redial};
 use tokio::sync::{mpsc, oneshot};
 
-use super::framing::Framing;
 use super::stream::Stream;
 use crate::schedule::{Outcome, Path};
 
@@ -60,7 +59,6 @@ pub(super) enum Report {
     NeedsCircuit {
         peer: PeerId,
         way: Multiaddr,
-        framing: Framing,
         reply: StreamReply,
     },
     /// The incoming stream on this connection continues a link.

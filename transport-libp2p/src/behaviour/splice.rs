@@ -4,7 +4,7 @@
 //! no disconnection, and a frame can be larger than a circuit. The handshake runs once, inside the spliced bytes. Later
 //! streams are accepted only from the same peer ID.
 //!
-//! The opener starts each stream with a header. Integers are big-endian.
+//! The protocol is `/paxoskv/spliced/2`. The opener starts each stream with a header. Integers are big-endian.
 //!
 //! | Bytes | Field |
 //! |---|---|
@@ -15,8 +15,8 @@
 //! Both sides then send chunks: a two-byte length and that many bytes. Length 0 means that the sender continues on the
 //! next stream. A side moves there once it has both sent and received that.
 //!
-//! That is all of `/paxoskv/spliced/1`. But the swarm's other protocols use up a circuit too, by an amount that no
-//! behaviour can see, so a relay may end it early. With `/paxoskv/spliced/2`, the link then continues on a new one:
+//! The swarm's other protocols use up a circuit too, by an amount that no behaviour can see, so a relay may end it
+//! early. The link then continues on a new one:
 //!
 //! * Each side starts every later stream with eight bytes: how many of the link's chunks it has received. The other
 //!   side sends the rest again.
@@ -40,7 +40,6 @@ use paxoskv_links::runtime::{Instant, sleep_until, spawn, timeout, timeout_at};
 use tokio::sync::Notify;
 
 use super::chunks::{CHUNK, Chunks, OVERHEAD, Stop};
-use super::framing::Framing;
 use super::hub::Hub;
 use super::opened::Opened;
 use super::report::{Circuit, Report};
@@ -139,7 +138,6 @@ struct Pump {
     peer: PeerId,
     /// The header of the later streams.
     header: Header,
-    framing: Framing,
     source: Source,
     /// How long the link waits for a stream after losing one.
     allowed: Duration,
@@ -174,10 +172,9 @@ pub(super) async fn start(
     let ((to_link, incoming), (outgoing, from_link)) = (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
     let (alive, dropped) = oneshot::channel();
     let patience = hub.links.settings.flush_timeout;
-    let Opened { framing, allowed, .. } = *opened;
-    let chunks = Chunks::new(to_link, from_link, header.budget as usize, framing == Framing::Resumable);
+    let chunks = Chunks::new(to_link, from_link, header.budget as usize);
     let header = Header { is_later: true, ..header };
-    let pump = Pump { hub: Arc::clone(hub), peer, header, framing, source, allowed };
+    let pump = Pump { hub: Arc::clone(hub), peer, header, source, allowed: opened.allowed };
     spawn(async move {
         let abandoned = async {
             let _ = dropped.await;
@@ -191,21 +188,19 @@ pub(super) async fn start(
 impl Pump {
     /// Runs until either side ends the link, or it has no stream left.
     async fn run(mut self, mut current: Circuit, mut chunks: Chunks) -> Option<()> {
-        let (is_resumable, allowed) = (self.framing == Framing::Resumable, self.allowed);
-        let (mut previous, mut resumed, mut failures) = (None, Ok(()), 0);
+        let allowed = self.allowed;
+        let (mut resumed, mut failures) = (Ok(()), 0);
         loop {
             let (is_needed, is_lost) = (Notify::new(), AtomicBool::new(false));
             let mut next = pin!(maybe_done(self.next(&is_needed, &is_lost)));
             let Circuit { stream, mut lease } = current;
-            // Closing a connection discards what the peer has not read. It has read all once it uses the next one.
-            drop(previous.take_if(|_| is_resumable));
             let stop = match resumed {
-                Ok(()) => chunks.carry(stream, next.as_mut(), &is_needed, || previous = None).await,
+                Ok(()) => chunks.carry(stream, next.as_mut(), &is_needed).await,
                 Err(stop) => stop,
             };
             match stop {
                 Stop::Moved => {}
-                Stop::Lost if is_resumable && failures < ATTEMPTS => {
+                Stop::Lost if failures < ATTEMPTS => {
                     lease = None;
                     is_lost.store(true, Relaxed);
                     is_needed.notify_one();
@@ -213,8 +208,10 @@ impl Pump {
                 }
                 Stop::Lost | Stop::Ended => return None,
             }
-            (previous, current) = (lease, next.take_output()??);
+            current = next.take_output()??;
             resumed = chunks.resume(&mut current.stream).await;
+            // Closing a connection discards what the peer has not read. It has read all once it uses the next one.
+            drop(lease);
             failures = if resumed.is_ok() { 0 } else { failures + 1 };
         }
     }
@@ -228,10 +225,10 @@ impl Pump {
                 None => return pending().await,
             },
         };
-        let (hub, header, peer, framing) = (&self.hub, &self.header, self.peer, self.framing);
+        let (hub, header, peer) = (&self.hub, &self.header, self.peer);
         let dial = || async move {
             let (reply, circuit) = tokio::sync::oneshot::channel();
-            hub.report(Report::NeedsCircuit { peer, way: way.clone(), framing, reply });
+            hub.report(Report::NeedsCircuit { peer, way: way.clone(), reply });
             let mut circuit = circuit.await.ok()?;
             header.write(&mut circuit.stream).await.ok()?;
             Some(circuit)

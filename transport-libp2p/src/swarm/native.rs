@@ -14,8 +14,8 @@ use libp2p::swarm::behaviour::ExternalAddrConfirmed;
 use libp2p::swarm::behaviour::toggle::Toggle;
 use libp2p::swarm::{FromSwarm, NetworkBehaviour};
 use libp2p::{
-    Multiaddr, PeerId, Swarm, SwarmBuilder, Transport, autonat, identify, mdns, noise, ping, relay, tcp,
-    websocket, yamux,
+    Multiaddr, PeerId, Swarm, SwarmBuilder, Transport, identify, mdns, noise, ping, relay, tcp, websocket,
+    yamux,
 };
 use paxoskv_links::LinkSettings;
 use socket2::{Domain, Socket, Type};
@@ -37,8 +37,8 @@ use crate::timeouts;
 const MAX_STREAMS: u16 = 64;
 /// The maximum number of inbound streams per connection that are negotiating a protocol.
 const MAX_NEGOTIATING: usize = 8;
-/// The maximum number of connections per peer. It allows for simultaneous dials, a relayed connection, AutoNAT probes
-/// and dead connections that have not been detected yet.
+/// The maximum number of connections per peer. It allows for simultaneous dials, a relayed connection and dead
+/// connections that have not been detected yet.
 const MAX_PER_PEER: u32 = 16;
 
 /// The relay's limit on reservations, and on circuits. Each relayed link uses one circuit.
@@ -62,8 +62,6 @@ pub(super) struct Offers {
     ping: ping::Behaviour,
     relay_server: Toggle<relay::Behaviour>,
     relay_client: relay::client::Behaviour,
-    /// Nodes of protocol version 9 ask whether they need a relay.
-    tell_reachable: autonat::v2::server::Behaviour,
     hole_punching: Punching,
 }
 
@@ -242,7 +240,6 @@ fn root(
         ),
         relay_server: config.relay.then(|| relay_server(me)).into(),
         relay_client,
-        tell_reachable: autonat::v2::server::Behaviour::default(),
         hole_punching: Punching::new(me),
     };
     let listeners = config.listen.iter().filter_map(|text| text.trim().parse::<Multiaddr>().ok());
