@@ -1,13 +1,12 @@
 // The modules "paxoskv", "paxoskv/ws" and "paxoskv/libp2p". They differ in the WebAssembly that is beside them.
 
-import { loadMissingBuild } from "./deprecated.js";
 import * as wasm from "./glue.js";
 import { joinWith } from "./tabs/join.js";
 
 export { default, initSync } from "./glue.js";
 export { PaxosError } from "./common/errors.js";
 
-export const join = joinWith(wasm, locate, loadMissingBuild);
+export const join = joinWith(wasm, locate);
 
 /** Bundlers find the file by expressions of just these forms. */
 function locate() {

@@ -9,8 +9,7 @@ const MEMBER = ["member/", "storage/", "common/"];
 
 /** What each entry and directory may import, apart from a directory's own files. Anything unlisted imports nothing. */
 const MAY_IMPORT = {
-  "paxoskv.js": ["glue.js", "deprecated.js", "tabs/", "common/"],
-  "deprecated.js": ["member/", "common/"],
+  "paxoskv.js": ["glue.js", "tabs/", "common/"],
   "webrtc.js": ["webrtc/", "common/"],
   "workerd.js": ["workerd/", "common/"],
   "node.js": ["node/", "common/"],

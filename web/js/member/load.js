@@ -8,7 +8,7 @@ import { unlessAborted } from "../common/waiting.js";
 import { buildOf } from "./plan.js";
 
 /** The dev server of Vite before version 8 moves the package's modules, but not the file at `path` in the package. */
-export function outsideViteDeps(url, path) {
+function outsideViteDeps(url, path) {
   const at = url.href.indexOf("/.vite/deps/");
   return at < 0 ? url : new URL(`${url.href.slice(0, at)}/paxoskv/${path}`);
 }

@@ -23,10 +23,13 @@ const REPLACE_IN_MEMORY = 2_000;
 export const seatsUpTo = (size) => Array.from({ length: size }, (_, at) => at + 1);
 
 /** Links to native nodes are a good part of the download, so there are several builds. Each refuses what it cannot do, and names the one that can. */
-function checkBuild(wasm, { libp2p = [], ticket }) {
+function checkBuild(wasm, { ws = [], libp2p = [], ticket }) {
   const option = libp2p.length > 0 ? "libp2p" : ticket !== undefined && "ticket";
   if (option && buildOf(wasm) !== "libp2p") {
     throw invalid(`options.${option}: not supported by this build; import "paxoskv/libp2p" instead`);
+  }
+  if (ws.length > 0 && buildOf(wasm) === "") {
+    throw invalid('options.ws: not supported by this build; import "paxoskv/ws" instead');
   }
 }
 

@@ -21,7 +21,7 @@ import { fullHandleOf } from "./rejoin.js";
 import { TabCluster } from "./tab_cluster.js";
 
 /** The function `join` of one build: of its bindings, whose WebAssembly is at the address that `locate` returns. */
-export function joinWith(imported, locate, loadMissingBuild) {
+export function joinWith(imported, locate) {
   const loadImported = loadOnce(() => load(imported, locate));
   // Only the application's handle is wrapped, not the members behind it.
   return async (name, given) => {
@@ -58,11 +58,10 @@ export function joinWith(imported, locate, loadMissingBuild) {
       const again = (signal) => once({ signal, timeout: undefined }, ignore);
       return fullHandleOf(new Membership(await once({}, warn), again, options));
     }
-    const begin = () => loadMissingBuild?.(imported, options) ?? loadImported();
     const late = () => new PaxosError("Timeout", "timed out while joining: increase options.timeout");
     return clock.within(options.timeout, late, async (timeout) => {
       const signals = [options.signal, timeout];
-      const wasm = await loadWithin(begin, options, timeout);
+      const wasm = await loadWithin(loadImported, options, timeout);
       const plan = { ...makePlan(wasm, name, options, hasChosenSeat), mayRepeatFrames: Boolean(options.links) };
       warn(name, given ?? {}, plan);
       if (isFree) {

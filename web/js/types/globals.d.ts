@@ -8,10 +8,6 @@ export type Bytes = Globals extends { Crypto: { prototype: { subtle: { digest(a:
 
 export type WasmModule = Globals extends { WebAssembly: { Module: { prototype: infer M } } } ? M : object;
 
-export type WasmMemory = Globals extends { WebAssembly: { Memory: { prototype: infer M } } }
-  ? M
-  : { readonly buffer: ArrayBuffer };
-
 export type DatabaseKey = Globals extends { IDBCursor: { prototype: { key: infer K } } } ? K : PlainKey;
 
 type PlainKey = string | number | Date | Bytes | PlainKey[];

@@ -17,8 +17,7 @@ export interface JoinOptions extends CallOptions {
   /**
    * Addresses of native nodes, `ws://host:port` or `wss://host`; one that answers is enough. The nodes must have been started with
    * `--allow-origin` and the page's origin. Such a tab is an observer unless it also links to tabs, or has a `seat`.
-   * Import the package as `"paxoskv/ws"` or `"paxoskv/libp2p"`. With `"paxoskv"` this option is deprecated: `join` then
-   * loads the build `"paxoskv/ws"` first.
+   * Only where the package is imported as `"paxoskv/ws"` or `"paxoskv/libp2p"`.
    */
   ws?: string | string[] | undefined;
   /**

@@ -8,11 +8,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { tabOf } from "../../pkg/member/cluster.js";
 import { PaxosError, join } from "../../pkg/paxoskv.js";
 
+const ALONE = { clusterSize: 1, transport: [], memory: true, sessionGrace: 600_000 };
 const TIMED = { timeout: 600_000 };
 
 async function open(t, options) {
-  const alone = { clusterSize: 1, transport: [], memory: true, sessionGrace: 600_000 };
-  const cluster = await join("demo", { ...alone, ...options });
+  const cluster = await join("demo", { ...ALONE, ...options });
   t.after(() => cluster.leave());
   return cluster;
 }
@@ -68,15 +68,17 @@ test("retries end with the timeout, the signal or the member", async (t) => {
   await Promise.all([assert.rejects(cluster.get("k", TIMED), { code: "Closed" }), cluster.leave()]);
 });
 
-test("the download of the build that is loaded on demand is retried", async (t) => {
+test("the download of the WebAssembly is retried within a timeout", async (t) => {
+  // The other tests have already loaded the build for tabs.
+  const ws = await import("../../pkg/ws/paxoskv.js");
   const { readFile } = files;
   let downloads = 0;
   t.mock.method(files, "readFile", async (url, ...rest) => {
     if (String(url).endsWith(".wasm") && ++downloads < 3) throw new TypeError("fetch failed");
     return readFile(url, ...rest);
   });
-  const secret = "0123456789abcdef";
-  await assert.rejects(open(t, { secret }), { code: "Refused" });
-  await open(t, { secret, ...TIMED });
+  await assert.rejects(ws.join("demo", ALONE), { code: "Refused" });
+  const cluster = await ws.join("demo", { ...ALONE, ...TIMED });
+  t.after(() => cluster.leave());
   assert.equal(downloads, 3);
 });

@@ -16,6 +16,11 @@ test("all entry points share one error class", async () => {
   await assert.rejects(client.swap("k", "no version", 1), PaxosError);
 });
 
+test("the entry for tabs refuses addresses of nodes, and names the entry that takes them", async () => {
+  const message = /^options\.ws: .* import "paxoskv\/ws"/;
+  await assert.rejects(join("demo", { ws: "ws://127.0.0.1:1" }), { code: "InvalidArgument", message });
+});
+
 // The conformance suite checks the other entries.
 for (const entry of ["paxoskv", "ws/paxoskv", "libp2p/paxoskv"]) {
   test(`concurrent updates take at most two swaps each in ${entry}`, { timeout: 120_000 }, async (t) => {

@@ -90,7 +90,7 @@ fn lay_out_entry(package: &Path, folder: &str) -> Result<(), String> {
         let (from, to) = (package.join(name), package.join(folder).join(name));
         let text = fs::read_to_string(&from).map_err(failed(&from))?;
         let text = text.replace("\"./lib/", "\"../lib/").replace("\"./types/", "\"../types/");
-        let text = text.replace("\"./tabs/", "\"../tabs/").replace("\"./deprecated.js", "\"../deprecated.js");
+        let text = text.replace("\"./tabs/", "\"../tabs/");
         fs::write(&to, text).map_err(failed(&to))?;
     }
     Ok(())

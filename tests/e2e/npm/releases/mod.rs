@@ -1,5 +1,4 @@
-//! Tabs of other releases, and what today's package keeps for their programs.
+//! Tabs of other releases.
 
-mod deprecated;
 mod future;
 mod versions;
