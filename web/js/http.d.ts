@@ -260,11 +260,9 @@ export interface Client extends Disposes {
   ): Promise<R>;
   lock<R>(
     name: string,
-    options: LockOptions & { ifAvailable: boolean | undefined },
+    options: LockOptions,
     task: (held: HeldLock | null) => R | PromiseLike<R>,
   ): Promise<R>;
-  /** @deprecated `held` may be `null` with these options. Declare them with `satisfies`, or set `ifAvailable`. */
-  lock<R>(name: string, options: LockOptions, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   /** The election of that name. */
   election<T = unknown>(name: string): Election<T>;
   /** Opens a session for keys, locks and leaderships. */

@@ -98,11 +98,9 @@ export interface Cluster extends Disposes {
   ): Promise<R>;
   lock<R>(
     name: string,
-    options: LockOptions & { ifAvailable: boolean | undefined },
+    options: LockOptions | undefined,
     task: (held: HeldLock | null) => R | PromiseLike<R>,
   ): Promise<R>;
-  /** @deprecated `held` may be `null` with these options. Declare them with `satisfies`, or set `ifAvailable`. */
-  lock<R>(name: string, options: LockOptions | undefined, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   /** The election of that name. */
   election<T = unknown>(name: string): Election<T>;
 

@@ -27,8 +27,11 @@ export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   /** The address of a `paxoskv relay`, such as `wss://relay.example.com`. In `join`, it overrides the ticket's. */
   relay?: string | undefined;
   signalling?: Signalling | undefined;
-  /** See {@link HostOptions.iceServers}. No narrower type can both be spread and be assigned a function. */
-  iceServers?: any;
+  /**
+   * STUN and TURN servers. There are none by default, and they are not part of the ticket. A function is called when
+   * data channels are opened, so it can renew passwords. If it fails or takes 10 s, its last result is used.
+   */
+  iceServers?: IceServers | (() => IceServers | Promise<IceServers>) | undefined;
   /** With `"relay"`, data channels use only TURN, so peers do not learn this device's addresses. Default: `"all"`. */
   iceTransportPolicy?: "all" | "relay" | undefined;
   /**
@@ -55,20 +58,15 @@ export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   storage?: StorageHook | undefined;
 }
 
-export interface HostOptions extends RoomOptions {
-  /**
-   * STUN and TURN servers. There are none by default, and they are not part of the ticket. A function is called when
-   * data channels are opened, so it can renew passwords. If it fails or takes 10 s, its last result is used.
-   */
-  iceServers?: IceServers | (() => IceServers | Promise<IceServers>) | undefined;
-}
+/** For `createRoom`. */
+export type HostOptions = RoomOptions;
 
-export interface GuestOptions extends HostOptions {
+export interface GuestOptions extends RoomOptions {
   /** With `false`, this tab takes no seat, keeps no copy and does not open the device's store. */
   vote?: boolean | undefined;
 }
 
-export interface RecoverOptions extends HostOptions {
+export interface RecoverOptions extends RoomOptions {
   /**
    * Makes the new room this one's successor, to which all earlier tickets lead. If another device is starting a
    * successor or has done so, the call joins that instead. It needs the old room's `relay` or `signalling`.

@@ -497,11 +497,9 @@ export interface Cluster extends Disposes {
   ): Promise<R>;
   lock<R>(
     name: string,
-    options: LockOptions & { ifAvailable: boolean | undefined },
+    options: LockOptions | undefined,
     task: (held: HeldLock | null) => R | PromiseLike<R>,
   ): Promise<R>;
-  /** @deprecated `held` may be `null` with these options. Declare them with `satisfies`, or set `ifAvailable`. */
-  lock<R>(name: string, options: LockOptions | undefined, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   /** The locks that are held, each with its holder's mode and limit, and the number of waiters. */
   locks(options: TimedOptions & ListOptions & { details: true }): Iteration<Listed<string | true> & LockDetails> & MaybeStale;
   /**

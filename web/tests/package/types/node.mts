@@ -18,16 +18,19 @@ export async function useWs(cluster: ws.Cluster, declared: ws.LockOptions) {
   await cluster.lock("l", tried, (held) => held?.fencingToken);
   await cluster.lock("l", { ifAvailable: false }, (held) => held.fencingToken);
   await cluster.lock("l", shared, (held) => held.fencingToken);
+  // @ts-expect-error these options may have `ifAvailable`
   await cluster.lock("l", declared, (held) => held.fencingToken);
+  await cluster.lock("l", declared, (held) => held?.fencingToken);
   await cluster.update(["k", 1], () => 1, { expiresIn: 1000 });
 }
 
 export async function useRoom(room: webrtc.Room, options: webrtc.RoomOptions) {
-  const iceServers = [...(options.iceServers ?? []), { urls: "stun:stun.example.com" }];
+  const given = typeof options.iceServers === "function" ? await options.iceServers() : options.iceServers;
+  const iceServers = [...(given ?? []), { urls: "stun:stun.example.com" }];
   const renewing: webrtc.RoomOptions = { iceServers: async () => iceServers };
   await room.recover(renewing);
   // @ts-expect-error an address alone is not a list of servers
-  await room.recover({ iceServers: "stun:stun.example.com" });
+  options.iceServers = "stun:stun.example.com";
   const waiting = { ifAvailable: false } as const;
   await room.lock("l", waiting, (held) => held.fencingToken);
 }
@@ -38,7 +41,9 @@ export async function useLite(cluster: lite.Cluster, declared: lite.LockOptions)
   await cluster.lock("l", tried, (held) => held?.fencingToken);
   await cluster.lock("l", { ifAvailable: false }, (held) => held.fencingToken);
   await cluster.lock("l", shared, (held) => held.fencingToken);
+  // @ts-expect-error these options may have `ifAvailable`
   await cluster.lock("l", declared, (held) => held.fencingToken);
+  await cluster.lock("l", declared, (held) => held?.fencingToken);
   await cluster.update(["k", 1], () => 1, { expiresIn: 1000 });
 }
 
@@ -48,7 +53,9 @@ export async function useHttp(cluster: http.Client, declared: http.LockOptions) 
   await cluster.lock("l", tried, (held) => held?.fencingToken);
   await cluster.lock("l", { ifAvailable: false }, (held) => held.fencingToken);
   await cluster.lock("l", shared, (held) => held.fencingToken);
+  // @ts-expect-error these options may have `ifAvailable`
   await cluster.lock("l", declared, (held) => held.fencingToken);
+  await cluster.lock("l", declared, (held) => held?.fencingToken);
   await cluster.update(["k", 1], () => 1, { expiresIn: 1000 });
   await cluster.put("k", 1, { expiresIn: "10s", until: new Date() });
 }
