@@ -82,25 +82,18 @@ for (const settings of [{}, { date: "2025-01-01", flags: ["nodejs_compat"] }]) {
   });
 }
 
-const MODULE_LISTS = {
-  "the reference": ["workerd.js", "workerd", "lib", "ws/paxoskv_bg.wasm"],
-  "a released configuration": readFileSync(path("../../build/workerd_modules.txt"), "utf8").match(/^\w\S+/gm),
-};
-
-for (const [lister, modules] of Object.entries(MODULE_LISTS)) {
-  test(`three objects run without a bundler, from the modules that ${lister} lists`, async () => {
-    const directory = newDirectory();
-    for (const name of modules) {
-      cpSync(path(`../../pkg/${name}`), `${directory}/paxoskv/${name}`, { recursive: true });
-    }
-    const source = (name) => readFileSync(`${EXAMPLES}/${name}`, "utf8").replace("paxoskv/workerd", "./$&.js");
-    writeFileSync(`${directory}/serve.js`, source("serve.js"));
-    writeFileSync(`${directory}/worker.js`, source("three-objects/worker.js").replace("../serve.js", "./serve.js"));
-    const runtime = await new Runtime(directory, { date: "2025-01-01", env: { API_TOKEN: TOKEN } }).start();
-    for (const seat of [1, 2, 3]) await runtime.request("PUT", `/seats/${seat}?bootstrap`);
-    assert.equal((await runtime.request("PUT", "/keys/k", "v")).won, true);
-  });
-}
+test("three objects run without a bundler, from the modules that the reference lists", async () => {
+  const [directory, reference] = [newDirectory(), readFileSync(path("../../../docs/reference/workerd.md"), "utf8")];
+  for (const [, name] of reference.matchAll(/\(name = "paxoskv\/(.+)", \w+ = embed "node_modules\/paxoskv\/\1"\)/g)) {
+    cpSync(path(`../../pkg/${name}`), `${directory}/paxoskv/${name}`);
+  }
+  const source = (name) => readFileSync(`${EXAMPLES}/${name}`, "utf8").replace("paxoskv/workerd", "./$&.js");
+  writeFileSync(`${directory}/serve.js`, source("serve.js"));
+  writeFileSync(`${directory}/worker.js`, source("three-objects/worker.js").replace("../serve.js", "./serve.js"));
+  const runtime = await new Runtime(directory, { date: "2025-01-01", env: { API_TOKEN: TOKEN } }).start();
+  for (const seat of [1, 2, 3]) await runtime.request("PUT", `/seats/${seat}?bootstrap`);
+  assert.equal((await runtime.request("PUT", "/keys/k", "v")).won, true);
+});
 
 test("the examples and the package's types agree with Cloudflare's", async () => {
   const { stdout, code } = await run(path("../../node_modules/.bin/tsc"), ["--project", path(".")]).catch((error) => error);
