@@ -97,6 +97,19 @@ pub fn is_scoped(address: &Multiaddr) -> bool {
     matches!(address.iter().next(), Some(Protocol::Ip6(ip)) if ip.is_unicast_link_local())
 }
 
+/// Returns the feature that the transport's own swarm needs to use this address, if this build lacks it.
+///
+/// The name is that in the crate `paxoskv`: `quic`, or `libp2p-websocket` for this crate's `websocket`.
+#[must_use]
+pub fn missing_feature(address: &Multiaddr) -> Option<&'static str> {
+    let has_websocket = cfg!(any(feature = "websocket", target_family = "wasm"));
+    address.iter().find_map(|part| match part {
+        Protocol::QuicV1 if cfg!(not(feature = "quic")) => Some("quic"),
+        Protocol::Ws(_) | Protocol::Wss(_) if !has_websocket => Some("libp2p-websocket"),
+        _ => None,
+    })
+}
+
 /// The address up to `/p2p-circuit` that leads through a relay at `way`.
 pub(crate) fn circuit_through(relay: PeerId, way: &Multiaddr) -> Multiaddr {
     way.clone().with(Protocol::P2p(relay)).with(Protocol::P2pCircuit)

@@ -7,7 +7,7 @@ use libp2p::multiaddr::Protocol;
 use libp2p::{Multiaddr, PeerId};
 use paxoskv_links::{LinkSettings, Secret};
 
-use crate::address::{Address, circuit_through, is_loopback, is_relayed};
+use crate::address::{Address, circuit_through, is_loopback, is_relayed, missing_feature};
 use crate::error::SetupError;
 use crate::identity::Identity;
 use crate::timeouts::STRANGER_PAUSE;
@@ -76,10 +76,7 @@ impl Reachability {
     }
 
     pub(crate) fn check(&self, config: &Libp2pConfig) -> Result<(), SetupError> {
-        let needs_quic = |relay: &&Relay| relay.way.iter().any(|part| part == Protocol::QuicV1);
-        if let Some(relay) = self.relays.iter().find(needs_quic).filter(|_| cfg!(not(feature = "quic"))) {
-            return Err(SetupError::NoQuic(relay.way.clone()));
-        }
+        self.relays.iter().try_for_each(|relay| check_features(&relay.way))?;
         let open = self.addresses().next().filter(|_| config.secret.is_none());
         open.map_or(Ok(()), |address| Err(SetupError::NeedsSecret(address)))
     }
@@ -148,9 +145,7 @@ impl Libp2pConfig {
             },
             _ => return Err(wrong()),
         }
-        if cfg!(not(feature = "quic")) && parts.contains(&Protocol::QuicV1) {
-            return Err(SetupError::NoQuic(address));
-        }
+        check_features(&address)?;
         if self.secret.is_none() && !is_loopback(&address) {
             return Err(SetupError::NeedsSecret(address));
         }
@@ -158,6 +153,13 @@ impl Libp2pConfig {
             return Err(SetupError::PagesNeedSecret(address));
         }
         Ok(address)
+    }
+}
+
+fn check_features(address: &Multiaddr) -> Result<(), SetupError> {
+    match missing_feature(address) {
+        Some(feature) => Err(SetupError::MissingFeature { address: address.clone(), feature }),
+        None => Ok(()),
     }
 }
 
@@ -171,10 +173,10 @@ mod tests {
     }
 
     #[test]
-    fn it_listens_on_tcp_and_websocket_and_on_quic_where_that_is_built() {
-        for way in ["/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/tcp/7/ws"] {
-            assert!(listen(way, true).is_ok(), "{way}");
-        }
+    fn listens_on_the_transports_that_are_built() {
+        assert!(listen("/ip4/127.0.0.1/tcp/0", true).is_ok());
+        let over_websocket = listen("/ip4/127.0.0.1/tcp/7/ws", true);
+        assert_eq!(over_websocket.is_ok(), cfg!(feature = "websocket"), "{over_websocket:?}");
         let over_quic = listen("/ip6/::1/udp/0/quic-v1", true);
         assert_eq!(over_quic.is_ok(), cfg!(feature = "quic"), "{over_quic:?}");
         for way in ["127.0.0.1:0", "/dns/localhost/tcp/0", "/ip4/127.0.0.1", "/ip4/127.0.0.1/udp/0", ""] {
@@ -182,6 +184,18 @@ mod tests {
         }
     }
 
+    #[cfg(not(feature = "websocket"))]
+    #[test]
+    fn relay_over_websocket_names_the_missing_feature() {
+        for suffix in ["ws", "wss", "tls/ws"] {
+            let relay = format!("/dns4/example.org/tcp/443/{suffix}/p2p/{}", PeerId::random());
+            let reachability = Reachability { announce: Vec::new(), relays: vec![relay.parse().unwrap()] };
+            let error = reachability.check(&Libp2pConfig::default()).unwrap_err();
+            assert!(error.to_string().contains("`libp2p-websocket`"), "{error}");
+        }
+    }
+
+    #[cfg(feature = "websocket")]
     #[test]
     fn listening_to_pages_takes_a_secret() {
         let way = "/ip4/127.0.0.1/tcp/0/ws";
@@ -190,7 +204,7 @@ mod tests {
 
     #[test]
     fn listening_to_the_world_takes_a_secret() {
-        for way in ["/ip4/0.0.0.0/tcp/0", "/ip4/10.0.0.1/tcp/0/ws"] {
+        for way in ["/ip4/0.0.0.0/tcp/0", "/ip4/10.0.0.1/tcp/0"] {
             assert!(matches!(listen(way, false), Err(SetupError::NeedsSecret(_))), "{way}");
             assert!(listen(way, true).is_ok(), "{way}");
         }

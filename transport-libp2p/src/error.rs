@@ -14,9 +14,14 @@ pub enum SetupError {
          /ip4/127.0.0.1/udp/0/quic-v1 or /ip4/127.0.0.1/tcp/0/ws"
     )]
     Address(String),
-    /// A listen address uses QUIC, but the `quic` feature is disabled.
-    #[error("{0} needs QUIC, which this build lacks: build with the `quic` feature, or listen on TCP")]
-    NoQuic(Multiaddr),
+    /// A listen address or a relay uses QUIC or WebSocket, but that feature is disabled.
+    #[error("{address} needs a feature that this build lacks: enable `{feature}` of paxoskv, or use TCP")]
+    MissingFeature {
+        /// The listen address, or the relay's.
+        address: Multiaddr,
+        /// The feature, as [`missing_feature`](crate::address::missing_feature) names it.
+        feature: &'static str,
+    },
     /// A listen address is not a loopback address, and there is no secret.
     #[error(
         "{0} is reachable from other machines, so it needs a cluster secret: set one, or listen on /ip4/127.0.0.1/…"

@@ -14,7 +14,8 @@
 //! * [`Behaviour`] goes into an application's swarm, and uses its connections and peer ID.
 //! * [`Libp2pTransport::new`] runs that behaviour in a swarm of its own, with the default feature `swarm`. Members can
 //!   also use identify, ping, relaying and hole punching. These streams get no answer before step 3, so an
-//!   unauthenticated peer learns only the protocols' names.
+//!   unauthenticated peer learns only the protocols' names. On native targets, WebSocket needs the default feature
+//!   `websocket`, and QUIC needs `quic`.
 //!
 //! Relayed links use circuit relay v2, and are encrypted end to end. Hole punching (`DCUtR`) then tries to make them
 //! direct. `WebTransport` is not supported, because rust-libp2p cannot listen on it.

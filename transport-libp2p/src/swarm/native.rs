@@ -14,8 +14,7 @@ use libp2p::swarm::behaviour::ExternalAddrConfirmed;
 use libp2p::swarm::behaviour::toggle::Toggle;
 use libp2p::swarm::{FromSwarm, NetworkBehaviour};
 use libp2p::{
-    Multiaddr, PeerId, Swarm, SwarmBuilder, Transport, identify, mdns, noise, ping, relay, tcp, websocket,
-    yamux,
+    Multiaddr, PeerId, Swarm, SwarmBuilder, Transport, identify, mdns, noise, ping, relay, tcp, yamux,
 };
 use paxoskv_links::LinkSettings;
 use socket2::{Domain, Socket, Type};
@@ -157,7 +156,8 @@ pub(super) fn swarm(
         .build())
 }
 
-/// WebSocket, TCP and QUIC. `SwarmBuilder` cannot assemble them, because it fails on a system without name servers.
+/// TCP, and WebSocket and QUIC if they are built. `SwarmBuilder` cannot assemble them, because it fails on a system
+/// without name servers.
 fn transport(
     key: &Keypair,
     peers: &Peers,
@@ -176,11 +176,15 @@ fn transport(
         };
         direct
     };
-    let direct = Resolving::new(direct.boxed());
-    // WebSocket comes first, because TLS needs the host name and the resolver accepts every address.
-    let sockets = websocket::Config::new(Resolving::new(tcp()));
-    let sockets = sockets.upgrade(Version::V1Lazy).authenticate(guard).multiplex(muxer()).boxed();
-    Ok(sockets.or_transport(direct).map(|either, _| either.into_inner()).boxed())
+    let all = Resolving::new(direct.boxed());
+    #[cfg(feature = "websocket")]
+    let all = {
+        let sockets = libp2p::websocket::Config::new(Resolving::new(tcp()));
+        let sockets = sockets.upgrade(Version::V1Lazy).authenticate(guard).multiplex(muxer()).boxed();
+        // WebSocket comes first, because TLS needs the host name and the resolver accepts every address.
+        sockets.or_transport(all).map(|either, _| either.into_inner())
+    };
+    Ok(all.boxed())
 }
 
 /// TCP that gives up if a dialled peer does not accept, or an accepted one sends nothing.

@@ -12,8 +12,19 @@ use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport};
 use tokio::time::timeout;
 
 pub const TCP: &str = "/ip4/127.0.0.1/tcp/0";
+#[cfg(feature = "quic")]
 pub const QUIC: &str = "/ip4/127.0.0.1/udp/0/quic-v1";
+#[cfg(feature = "websocket")]
 pub const WS: &str = "/ip4/127.0.0.1/tcp/0/ws";
+
+/// A listen address for each transport of this build.
+pub const BUILT: &[&str] = &[
+    TCP,
+    #[cfg(feature = "quic")]
+    QUIC,
+    #[cfg(feature = "websocket")]
+    WS,
+];
 
 /// A configuration with short retry intervals.
 pub fn quick() -> Libp2pConfig {

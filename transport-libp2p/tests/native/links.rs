@@ -46,9 +46,21 @@ async fn quic() {
     carries(QUIC).await;
 }
 
+#[cfg(feature = "websocket")]
 #[tokio::test]
 async fn websocket() {
     carries(WS).await;
+}
+
+#[cfg(not(feature = "websocket"))]
+#[tokio::test]
+async fn websocket_address_of_a_peer_is_only_unreachable() {
+    let mut a = Node::dialing(quick()).await;
+    let mut b = Node::listening(TCP, quick()).await;
+    let over_websocket = b.address().await.replace("/p2p/", "/ws/p2p/");
+    a.transport.dial(std::slice::from_ref(&over_websocket));
+    assert_eq!(a.unreachable().await.0, over_websocket);
+    link(&mut a, &mut b).await;
 }
 
 #[tokio::test]
@@ -104,7 +116,7 @@ async fn a_quiet_link_lasts() {
         ping_interval: Duration::from_millis(200),
         ..limited(|link| link.handshake_timeout = Duration::from_millis(800))
     };
-    for on in [TCP, QUIC, WS] {
+    for &on in BUILT {
         let mut a = Node::listening(on, hasty()).await;
         let mut b = Node::listening(on, hasty()).await;
         let (to_a, to_b) = (a.address().await, b.address().await);
@@ -182,7 +194,7 @@ async fn settings_that_make_no_sense_are_errors() {
     assert!(matches!(start("127.0.0.1:1", quick()).await, Some(SetupError::Address(_))));
     let open = Libp2pConfig { secret: None, ..quick() };
     assert!(matches!(start("/ip4/0.0.0.0/tcp/0", open).await, Some(SetupError::NeedsSecret(_))));
-    for on in [TCP, QUIC, WS] {
+    for &on in BUILT {
         let holder = Node::listening(on, quick()).await;
         let taken = holder.way().await;
         let error = start(&taken, quick()).await.unwrap();

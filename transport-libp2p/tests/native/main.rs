@@ -9,5 +9,6 @@ mod help;
 mod links;
 mod refusals;
 mod relay;
+#[cfg(feature = "websocket")]
 mod relayed;
 mod unauthenticated;
