@@ -12,8 +12,10 @@ use crate::error::SetupError;
 use crate::identity::Identity;
 use crate::timeouts::STRANGER_PAUSE;
 
-/// Configuration for a [`Libp2pTransport`](crate::Libp2pTransport) with a swarm of its own. The defaults suit most deployments.
+/// Configuration for a [`Libp2pTransport`](crate::Libp2pTransport) with a swarm of its own. The defaults suit most
+/// deployments.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct Libp2pConfig {
     /// This node's identity. Default: newly generated.
     pub identity: Identity,

@@ -35,13 +35,11 @@
 //! use paxoskv_core::Transport;
 //! use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport, Secret};
 //!
-//! let mut transport = Libp2pTransport::new(Libp2pConfig {
-//!     cluster: Some("demo".into()),
-//!     listen: vec!["/ip4/0.0.0.0/tcp/7411".into(), "/ip4/0.0.0.0/udp/7411/quic-v1".into()],
-//!     secret: Some(Secret::new(&std::fs::read("secret")?)?),
-//!     ..Libp2pConfig::default()
-//! })
-//! .await?;
+//! let mut config = Libp2pConfig::default();
+//! config.cluster = Some("demo".into());
+//! config.listen = vec!["/ip4/0.0.0.0/tcp/7411".into(), "/ip4/0.0.0.0/udp/7411/quic-v1".into()];
+//! config.secret = Some(Secret::new(&std::fs::read("secret")?)?);
+//! let mut transport = Libp2pTransport::new(config).await?;
 //! transport.dial(&["/ip4/10.0.0.2/tcp/7411".into()]);
 //! // Pass `transport` to `Cluster::builder(…).transport(transport)`
 //! # Ok(()) }

@@ -24,7 +24,9 @@ async fn echo(at: &str, secret: Option<paxoskv_transport_ws::Secret>) {
     use paxoskv_transport_ws::{WsConfig, WsTransport, serve};
 
     let listener = tokio::net::TcpListener::bind(at).await.unwrap();
-    let config = WsConfig { listen: Some(listener.local_addr().unwrap()), secret, ..WsConfig::default() };
+    let mut config = WsConfig::default();
+    config.listen = Some(listener.local_addr().unwrap());
+    config.secret = secret;
     let (mut transport, route) = WsTransport::new(config).unwrap();
     // The test page is served from a different port on each run, so skip the origin check.
     let route = route.layer(axum::middleware::map_request(async |mut request: axum::extract::Request| {

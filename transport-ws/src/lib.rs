@@ -28,11 +28,10 @@
 //! use paxoskv_transport_ws::{Secret, WsConfig, WsTransport, serve};
 //!
 //! let listener = tokio::net::TcpListener::bind("127.0.0.1:7401").await?;
-//! let (mut transport, route) = WsTransport::new(WsConfig {
-//!     listen: Some(listener.local_addr()?),
-//!     secret: Some(Secret::new(&std::fs::read("secret")?)?),
-//!     ..WsConfig::default()
-//! })?;
+//! let mut config = WsConfig::default();
+//! config.listen = Some(listener.local_addr()?);
+//! config.secret = Some(Secret::new(&std::fs::read("secret")?)?);
+//! let (mut transport, route) = WsTransport::new(config)?;
 //! tokio::spawn(serve(listener, route)); // or merge `route` into a router of your own first
 //! transport.dial(&["127.0.0.1:7402".into()]);
 //! // Pass `transport` to `Cluster::builder(…).transport(transport)`

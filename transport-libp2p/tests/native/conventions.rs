@@ -9,7 +9,6 @@ use libp2p::swarm::SwarmEvent;
 use libp2p::{Multiaddr, PeerId, identify};
 use paxoskv_core::Transport;
 use paxoskv_core::transport::CloseReason;
-use paxoskv_links::LinkSettings;
 use paxoskv_links::testing::quick_retries;
 use paxoskv_transport_libp2p::Event;
 use tokio::time::timeout;
@@ -90,7 +89,9 @@ async fn replace_keeps_the_addresses_without_a_connection() {
 
 #[tokio::test]
 async fn a_proven_peer_needs_no_handshake_slot() {
-    let link = LinkSettings { max_handshakes: 1, handshake_timeout: 10 * PATIENCE, ..quick_retries() };
+    let mut link = quick_retries();
+    link.max_handshakes = 1;
+    link.handshake_timeout = 10 * PATIENCE;
     let (two, mut at_two) = Options { link, ..Options::default() }.member().await;
     let (mut one, _at_one) = member("secret").await;
     one.connect(&two.address).await;
@@ -125,7 +126,8 @@ async fn names_a_wrong_peer_id_at_either_end() {
 
 #[tokio::test]
 async fn a_strangers_refusal_counts_only_without_other_members() {
-    let link = LinkSettings { handshake_timeout: Duration::from_secs(1), ..quick_retries() };
+    let mut link = quick_retries();
+    link.handshake_timeout = Duration::from_secs(1);
     let options = || Options { link: link.clone(), ..Options::default() };
     let ((mut lonely, mut at_lonely), (mut accepted, mut at_accepted)) =
         (options().member().await, options().member().await);

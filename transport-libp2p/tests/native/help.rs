@@ -28,20 +28,23 @@ pub const BUILT: &[&str] = &[
 
 /// A configuration with short retry intervals.
 pub fn quick() -> Libp2pConfig {
-    limited(|_| ())
+    configured(|_| ())
+}
+
+/// Like [`quick`], with fields that the test adjusts.
+pub fn configured(set: impl FnOnce(&mut Libp2pConfig)) -> Libp2pConfig {
+    let mut config = Libp2pConfig::default();
+    config.cluster = Some("test".into());
+    config.secret = secret("secret");
+    config.mdns = false;
+    config.link = quick_retries();
+    set(&mut config);
+    config
 }
 
 /// Like [`quick`], with link settings that the test adjusts.
 pub fn limited(set: impl FnOnce(&mut LinkSettings)) -> Libp2pConfig {
-    let mut link = quick_retries();
-    set(&mut link);
-    Libp2pConfig {
-        cluster: Some("test".into()),
-        secret: secret("secret"),
-        mdns: false,
-        link,
-        ..Libp2pConfig::default()
-    }
+    configured(|config| set(&mut config.link))
 }
 
 /// A transport whose events a test can wait for.
@@ -65,8 +68,9 @@ impl DerefMut for Node {
 
 impl Node {
     /// Listens on the multiaddr `on`, such as [`TCP`].
-    pub async fn listening(on: &str, config: Libp2pConfig) -> Self {
-        Self::dialing(Libp2pConfig { listen: vec![on.into()], ..config }).await
+    pub async fn listening(on: &str, mut config: Libp2pConfig) -> Self {
+        config.listen = vec![on.into()];
+        Self::dialing(config).await
     }
 
     /// A node that listens only if `config` has listen addresses.

@@ -112,9 +112,11 @@ async fn two_that_dial_each_other_can_agree_on_one_link() {
 
 #[tokio::test]
 async fn a_quiet_link_lasts() {
-    let hasty = || Libp2pConfig {
-        ping_interval: Duration::from_millis(200),
-        ..limited(|link| link.handshake_timeout = Duration::from_millis(800))
+    let hasty = || {
+        configured(|config| {
+            config.ping_interval = Duration::from_millis(200);
+            config.link.handshake_timeout = Duration::from_millis(800);
+        })
     };
     for &on in BUILT {
         let mut a = Node::listening(on, hasty()).await;
@@ -188,11 +190,12 @@ async fn an_address_without_a_node_is_reported_and_dialed_again() {
 
 #[tokio::test]
 async fn settings_that_make_no_sense_are_errors() {
-    let start = async |listen: &str, config: Libp2pConfig| {
-        Libp2pTransport::new(Libp2pConfig { listen: vec![listen.into()], ..config }).await.err()
+    let start = async |listen: &str, mut config: Libp2pConfig| {
+        config.listen = vec![listen.into()];
+        Libp2pTransport::new(config).await.err()
     };
     assert!(matches!(start("127.0.0.1:1", quick()).await, Some(SetupError::Address(_))));
-    let open = Libp2pConfig { secret: None, ..quick() };
+    let open = configured(|config| config.secret = None);
     assert!(matches!(start("/ip4/0.0.0.0/tcp/0", open).await, Some(SetupError::NeedsSecret(_))));
     for &on in BUILT {
         let holder = Node::listening(on, quick()).await;

@@ -22,7 +22,7 @@ async fn refused(dialer: Libp2pConfig, listener: Libp2pConfig) -> (String, Strin
 }
 
 fn with(secret: Option<Secret>) -> Libp2pConfig {
-    Libp2pConfig { secret, ..quick() }
+    configured(|config| config.secret = secret)
 }
 
 #[tokio::test]
@@ -48,7 +48,7 @@ async fn only_the_dialer_has_a_secret() {
 
 #[tokio::test]
 async fn another_cluster_with_the_same_secret() {
-    let other = Libp2pConfig { cluster: Some("other".into()), ..quick() };
+    let other = configured(|config| config.cluster = Some("other".into()));
     let (dialer, listener) = refused(quick(), other).await;
     assert_says(&dialer, "cluster names differ: the other side's cluster is not \"other\"");
     assert_says(&listener, "cluster names differ");
@@ -56,14 +56,16 @@ async fn another_cluster_with_the_same_secret() {
 
 #[tokio::test]
 async fn a_node_that_leaves_the_name_open_is_of_any_cluster() {
-    let mut a = Node::dialing(Libp2pConfig { cluster: None, ..quick() }).await;
+    let mut a = Node::dialing(configured(|config| config.cluster = None)).await;
     let mut b = Node::listening(TCP, quick()).await;
     link(&mut a, &mut b).await;
 }
 
 #[tokio::test]
 async fn without_a_secret_the_core_tells_clusters_apart() {
-    let mut a = Node::dialing(Libp2pConfig { cluster: Some("other".into()), ..with(None) }).await;
+    let mut other = with(None);
+    other.cluster = Some("other".into());
+    let mut a = Node::dialing(other).await;
     let mut b = Node::listening(TCP, with(None)).await;
     link(&mut a, &mut b).await;
 }

@@ -4,7 +4,6 @@ use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_core::transport::Event;
-use paxoskv_transport_libp2p::Libp2pConfig;
 
 #[tokio::test]
 async fn a_third_node_carries_frames_of_two_that_cannot_reach_one_another() {
@@ -27,7 +26,7 @@ async fn a_third_node_carries_frames_of_two_that_cannot_reach_one_another() {
 
 #[tokio::test]
 async fn a_node_that_is_no_relay_carries_nothing() {
-    let mut relay = Node::listening(TCP, Libp2pConfig { relay: false, ..quick() }).await;
+    let mut relay = Node::listening(TCP, configured(|config| config.relay = false)).await;
     let mut a = Node::dialing(quick()).await;
     let mut b = Node::dialing(quick()).await;
     link(&mut a, &mut relay).await;

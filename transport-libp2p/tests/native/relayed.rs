@@ -21,9 +21,11 @@ struct Node {
 }
 
 impl Node {
-    async fn new(name: &'static str, config: Libp2pConfig) -> Self {
-        let secret = Some(Secret::new(b"a secret of sixteen bytes").unwrap());
-        let config = Libp2pConfig { secret, mdns: false, ..config };
+    async fn new(name: &'static str, set: impl FnOnce(&mut Libp2pConfig)) -> Self {
+        let mut config = Libp2pConfig::default();
+        config.secret = Some(Secret::new(b"a secret of sixteen bytes").unwrap());
+        config.mdns = false;
+        set(&mut config);
         Self { name, transport: Libp2pTransport::new(config).await.unwrap(), links: BTreeSet::new() }
     }
 
@@ -74,15 +76,14 @@ impl Node {
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_that_cannot_listen_reach_each_other_and_do_so_again_when_the_relay_comes_back() {
     let identity = Identity::generate();
-    let relay = |listen: &str| Libp2pConfig {
-        identity: identity.clone(),
-        listen: vec![listen.to_owned()],
-        ..Libp2pConfig::default()
+    let relay = |config: &mut Libp2pConfig, listen: &str| {
+        config.identity = identity.clone();
+        config.listen = vec![listen.to_owned()];
     };
-    let mut one = Node::new("relay", relay("/ip4/127.0.0.1/tcp/0/ws")).await;
+    let mut one = Node::new("relay", |config| relay(config, "/ip4/127.0.0.1/tcp/0/ws")).await;
     let way = one.transport.addresses().remove(0);
-    let hidden = || Libp2pConfig { wait_at_relays: true, relay: false, ..Libp2pConfig::default() };
-    let (mut two, mut three) = (Node::new("two", hidden()).await, Node::new("three", hidden()).await);
+    let hidden = |config: &mut Libp2pConfig| (config.wait_at_relays, config.relay) = (true, false);
+    let (mut two, mut three) = (Node::new("two", hidden).await, Node::new("three", hidden).await);
     for node in [&mut two, &mut three] {
         node.transport.dial(std::slice::from_ref(&way));
     }
@@ -97,7 +98,7 @@ async fn nodes_that_cannot_listen_reach_each_other_and_do_so_again_when_the_rela
     drop(one);
     tokio::join!(two.links(0), three.links(0));
     let listen = way.split("/p2p/").next().unwrap();
-    let mut one = Node::new("relay", relay(listen)).await;
+    let mut one = Node::new("relay", |config| relay(config, listen)).await;
     join3(one.links(2), two.links(2), three.links(2)).await;
     three.speaks_to(&mut two).await;
 }

@@ -9,6 +9,7 @@ use crate::noise;
 
 /// Configuration for a [`WsTransport`](super::WsTransport). The defaults suit most deployments.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct WsConfig {
     /// The address that the application's listener is bound to, or `None` if this node only dials.
     ///

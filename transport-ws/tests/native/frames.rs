@@ -34,12 +34,12 @@ async fn without_a_secret() {
 
 #[tokio::test]
 async fn with_a_secret() {
-    both_ways(WsConfig { secret: secret("a secret"), ..quick() }).await;
+    both_ways(quick_with(secret("a secret"))).await;
 }
 
 #[tokio::test]
 async fn many_small_ones_stay_in_order() {
-    let config = WsConfig { secret: secret("a secret"), ..quick() };
+    let config = quick_with(secret("a secret"));
     let mut a = Node::dialing(config.clone());
     let mut b = Node::listening(config).await;
     let (a_link, _) = link(&mut a, &mut b).await;
@@ -54,7 +54,7 @@ async fn many_small_ones_stay_in_order() {
 #[tokio::test]
 async fn the_secret_and_the_frames_cannot_be_read_on_the_way() {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    let config = WsConfig { secret: secret("squeamish ossifrage"), ..quick() };
+    let config = quick_with(secret("squeamish ossifrage"));
     let mut a = Node::dialing(config.clone());
     let mut b = Node::listening(config).await;
     // A proxy records all traffic from the dialler to the listener.

@@ -4,11 +4,10 @@ use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_core::transport::{CloseReason, Event};
-use paxoskv_transport_ws::WsConfig;
 
 #[tokio::test]
 async fn the_last_frames_arrive_before_the_goodbye() {
-    let mut config = WsConfig { secret: secret("a secret"), ..quick() };
+    let mut config = quick_with(secret("a secret"));
     // On a busy machine, this much data takes longer than the default allows.
     config.link.flush_timeout = PATIENCE;
     let mut a = Node::dialing(config.clone());

@@ -9,7 +9,7 @@ use paxoskv_core::transport::LinkId;
 use paxoskv_links::LinkSettings;
 use paxoskv_links::testing::{Observed, quick_retries};
 pub use paxoskv_links::testing::{PATIENCE, assert_says, secret};
-use paxoskv_transport_ws::{WsConfig, WsTransport, serve};
+use paxoskv_transport_ws::{Secret, WsConfig, WsTransport, serve};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
@@ -20,14 +20,24 @@ pub const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 
 /// A configuration with short retry intervals.
 pub fn quick() -> WsConfig {
-    limited(|_| ())
+    configured(|_| ())
+}
+
+/// Like [`quick`], with fields that the test adjusts.
+pub fn configured(set: impl FnOnce(&mut WsConfig)) -> WsConfig {
+    let mut config = WsConfig::default();
+    config.link = quick_retries();
+    set(&mut config);
+    config
+}
+
+pub fn quick_with(secret: Option<Secret>) -> WsConfig {
+    configured(|config| config.secret = secret)
 }
 
 /// Like [`quick`], with link settings that the test adjusts.
 pub fn limited(set: impl FnOnce(&mut LinkSettings)) -> WsConfig {
-    let mut link = quick_retries();
-    set(&mut link);
-    WsConfig { link, ..WsConfig::default() }
+    configured(|config| set(&mut config.link))
 }
 
 /// A transport, and its server if it listens.
@@ -65,10 +75,11 @@ impl Node {
         Self::listening_at("127.0.0.1:0".parse().unwrap(), config).await
     }
 
-    pub async fn listening_at(at: SocketAddr, config: WsConfig) -> Self {
+    pub async fn listening_at(at: SocketAddr, mut config: WsConfig) -> Self {
         let listener = TcpListener::bind(at).await.unwrap();
         let at = listener.local_addr().unwrap();
-        let (transport, route) = WsTransport::new(WsConfig { listen: Some(at), ..config }).unwrap();
+        config.listen = Some(at);
+        let (transport, route) = WsTransport::new(config).unwrap();
         Self { observed: Observed { transport }, at, server: Some(tokio::spawn(serve(listener, route))) }
     }
 

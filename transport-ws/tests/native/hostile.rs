@@ -77,7 +77,7 @@ async fn garbage_instead_of_http() {
 
 #[tokio::test]
 async fn garbage_instead_of_websocket_frames() {
-    let config = WsConfig { secret: secret("a secret"), ..quick() };
+    let config = quick_with(secret("a secret"));
     let mut b = Node::listening(config.clone()).await;
     for seed in 0..40 {
         let mut tcp = client(b.at).await.into_inner();
@@ -125,7 +125,7 @@ async fn prefaces_that_are_none_or_of_another_version() {
 
 #[tokio::test]
 async fn noise_messages_that_are_none() {
-    let config = WsConfig { secret: secret("a secret"), ..quick() };
+    let config = quick_with(secret("a secret"));
     let mut b = Node::listening(config.clone()).await;
     for length in [0, 1, 31, 32, 47, 48, 49, 1000, 10_000] {
         let mut socket = client(b.at).await;
@@ -139,7 +139,7 @@ async fn noise_messages_that_are_none() {
 #[tokio::test]
 async fn a_recorded_handshake_does_not_bring_up_a_link() {
     let key = secret("a secret");
-    let config = WsConfig { secret: key.clone(), ..quick() };
+    let config = quick_with(key.clone());
     let mut b = Node::listening(config).await;
     let mine = preface(true);
     let mut socket = client(b.at).await;
@@ -157,7 +157,7 @@ async fn a_recorded_handshake_does_not_bring_up_a_link() {
 
 #[tokio::test]
 async fn changed_bytes_on_an_encrypted_link_take_it_down() {
-    let config = WsConfig { secret: secret("a secret"), ..quick() };
+    let config = quick_with(secret("a secret"));
     let mut a = Node::dialing(config.clone());
     let mut b = Node::listening(config).await;
     // A proxy flips a bit in the first long frame.

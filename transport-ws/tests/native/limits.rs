@@ -7,13 +7,13 @@ use std::time::Duration;
 use futures::{SinkExt, StreamExt};
 use paxoskv_core::Transport;
 use paxoskv_core::transport::{CloseReason, Event};
-use paxoskv_transport_ws::WsConfig;
 use tokio::io::AsyncWriteExt;
 use tokio_tungstenite::tungstenite::{Bytes, Message};
 
 async fn over_the_limit(limit: usize, secret: Option<paxoskv_transport_ws::Secret>) {
-    let strict = WsConfig { secret: secret.clone(), ..limited(|link| link.max_frame = limit) };
-    let mut a = Node::dialing(WsConfig { secret, ..quick() });
+    let mut strict = quick_with(secret.clone());
+    strict.link.max_frame = limit;
+    let mut a = Node::dialing(quick_with(secret));
     let mut b = Node::listening(strict).await;
     let (a_link, b_link) = link(&mut a, &mut b).await;
     a.transport.send(a_link, vec![1; limit]);

@@ -2,16 +2,13 @@
 
 use crate::help::*;
 
-use paxoskv_transport_ws::WsConfig;
 use reqwest::{Client, RequestBuilder, Response};
 
 async fn node() -> Node {
-    Node::listening(WsConfig {
-        allow_origins: vec!["https://app.example".into()],
-        allow_hosts: vec!["node.example".into()],
-        ..quick()
-    })
-    .await
+    let mut config = quick();
+    config.allow_origins = vec!["https://app.example".into()];
+    config.allow_hosts = vec!["node.example".into()];
+    Node::listening(config).await
 }
 
 fn get(node: &Node) -> RequestBuilder {

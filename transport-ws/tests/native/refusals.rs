@@ -4,12 +4,12 @@ use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_core::transport::Event;
-use paxoskv_transport_ws::{Secret, WsConfig};
+use paxoskv_transport_ws::Secret;
 
 /// Returns the reasons for the refusal that the dialler and the listener report.
 async fn refused(dialers: Option<Secret>, listeners: Option<Secret>) -> (String, String) {
-    let mut a = Node::dialing(WsConfig { secret: dialers, ..quick() });
-    let mut b = Node::listening(WsConfig { secret: listeners, ..quick() }).await;
+    let mut a = Node::dialing(quick_with(dialers));
+    let mut b = Node::listening(quick_with(listeners)).await;
     a.transport.dial(&[b.address()]);
     let Event::Unreachable { address, reason: at_dialer, refused: true } = a.event().await else {
         panic!("the dialler's first event should be a refusal")
@@ -48,11 +48,11 @@ async fn only_the_dialer_has_a_secret() {
 #[tokio::test]
 async fn the_link_comes_up_once_the_secret_is_right() {
     let at = Node::listening(quick()).await.stop().await;
-    let mut a = Node::dialing(WsConfig { secret: secret("one"), ..quick() });
-    let wrong = Node::listening_at(at, WsConfig { secret: secret("another"), ..quick() }).await;
+    let mut a = Node::dialing(quick_with(secret("one")));
+    let wrong = Node::listening_at(at, quick_with(secret("another"))).await;
     a.transport.dial(&[at.to_string()]);
     a.refusal().await;
     wrong.stop().await;
-    let _right = Node::listening_at(at, WsConfig { secret: secret("one\n"), ..quick() }).await;
+    let _right = Node::listening_at(at, quick_with(secret("one\n"))).await;
     a.up().await;
 }

@@ -15,12 +15,14 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
 fn waiting(of: &str) -> WsConfig {
-    WsConfig { wait_at_relays: true, secret: secret(of), ..quick() }
+    let mut config = quick_with(secret(of));
+    config.wait_at_relays = true;
+    config
 }
 
 /// Returns a relay, and a node that is connected to it and waits there for relayed links.
 async fn relayed() -> (Node, Node) {
-    let mut middle = Node::listening(WsConfig { secret: secret("s"), ..quick() }).await;
+    let mut middle = Node::listening(quick_with(secret("s"))).await;
     let mut behind = Node::dialing(waiting("s"));
     link(&mut behind, &mut middle).await;
     (middle, behind)
@@ -29,7 +31,7 @@ async fn relayed() -> (Node, Node) {
 #[tokio::test]
 async fn frames_of_any_length_come_through_both_ways() {
     let (mut middle, mut behind) = relayed().await;
-    let mut other = Node::dialing(WsConfig { secret: secret("s"), ..quick() });
+    let mut other = Node::dialing(quick_with(secret("s")));
     other.transport.dial(&behind.transport.addresses());
     let (there, here) = (other.up().await, behind.up().await);
     for length in [0, 1, 100_000, 4 << 20] {
@@ -52,10 +54,10 @@ async fn frames_of_any_length_come_through_both_ways() {
 
 #[tokio::test]
 async fn both_ends_report_whether_a_link_is_relayed() {
-    let mut middle = Node::listening(WsConfig { secret: secret("s"), ..quick() }).await;
+    let mut middle = Node::listening(quick_with(secret("s"))).await;
     let mut behind = Node::dialing(waiting("s"));
     let (dialed, accepted) = link(&mut behind, &mut middle).await;
-    let mut other = Node::dialing(WsConfig { secret: secret("s"), ..quick() });
+    let mut other = Node::dialing(quick_with(secret("s")));
     other.transport.dial(&behind.transport.addresses());
     let (there, here) = (other.up().await, behind.up().await);
     assert!(other.transport.is_relayed(there) && behind.transport.is_relayed(here));
@@ -85,13 +87,13 @@ async fn several_come_to_one_that_waits() {
 #[tokio::test]
 async fn a_link_ends_with_the_one_in_the_middle_and_with_either_end() {
     let (middle, mut behind) = relayed().await;
-    let mut other = Node::dialing(WsConfig { secret: secret("s"), ..quick() });
+    let mut other = Node::dialing(quick_with(secret("s")));
     other.transport.dial(&behind.transport.addresses());
     let (there, here) = (other.up().await, behind.up().await);
     drop(other);
     behind.down(here).await;
 
-    let mut other = Node::dialing(WsConfig { secret: secret("s"), ..quick() });
+    let mut other = Node::dialing(quick_with(secret("s")));
     other.transport.dial(&behind.transport.addresses());
     let (_, here) = (other.up().await, behind.up().await);
     let _ = there;
@@ -102,7 +104,7 @@ async fn a_link_ends_with_the_one_in_the_middle_and_with_either_end() {
 #[tokio::test]
 async fn a_node_that_does_not_wait_yet_is_dialed_until_it_does() {
     let mut middle = Node::listening(quick()).await;
-    let mut behind = Node::dialing(WsConfig { wait_at_relays: true, ..quick() });
+    let mut behind = Node::dialing(configured(|config| config.wait_at_relays = true));
     let mut other = Node::dialing(quick());
     // Any dial makes `behind` advertise its relay name, even before it has reached a relay.
     behind.transport.dial(&["127.0.0.1:1".into()]);
@@ -126,8 +128,8 @@ async fn an_unauthenticated_peer_is_not_carried() {
 
 #[tokio::test]
 async fn only_so_many_nodes_may_wait() {
-    let mut middle = Node::listening(WsConfig { max_relays: 1, ..quick() }).await;
-    let mut first = Node::dialing(WsConfig { wait_at_relays: true, ..quick() });
+    let mut middle = Node::listening(configured(|config| config.max_relays = 1)).await;
+    let mut first = Node::dialing(configured(|config| config.wait_at_relays = true));
     link(&mut first, &mut middle).await;
     let mut other = Node::dialing(quick());
     other.transport.dial(&first.transport.addresses());
@@ -158,11 +160,9 @@ async fn pass_on(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut frozen: wa
 
 #[tokio::test]
 async fn a_node_that_gets_no_pings_any_more_waits_anew() {
-    let quick = || WsConfig {
-        relay_ping_interval: Duration::from_millis(100),
-        ..limited(|link| link.handshake_timeout = Duration::from_secs(1))
-    };
-    let mut middle = Node::listening(quick()).await;
+    let mut config = limited(|link| link.handshake_timeout = Duration::from_secs(1));
+    config.relay_ping_interval = Duration::from_millis(100);
+    let mut middle = Node::listening(config.clone()).await;
     let to = middle.at;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let at = listener.local_addr().unwrap();
@@ -177,7 +177,9 @@ async fn a_node_that_gets_no_pings_any_more_waits_anew() {
             sender.send(()).unwrap();
         }
     });
-    let mut behind = Node::dialing(WsConfig { wait_at_relays: true, ..quick() });
+    let mut other = Node::dialing(config.clone());
+    config.wait_at_relays = true;
+    let mut behind = Node::dialing(config);
     behind.transport.dial(&[format!("ws://{at}")]);
     let mut connected = async || timeout(PATIENCE, connections.recv()).await.expect("another connection");
     // One connection for the link, and one to wait at the relay.
@@ -188,7 +190,6 @@ async fn a_node_that_gets_no_pings_any_more_waits_anew() {
     let name = behind.transport.addresses()[0].rsplit('/').next().unwrap().to_owned();
     freeze.send(true).unwrap();
     connected().await;
-    let mut other = Node::dialing(quick());
     other.transport.dial(&[format!("ws://{to}/ws/relay/{name}")]);
     other.up().await;
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use paxoskv_core::Transport;
 use paxoskv_core::transport::Event;
-use paxoskv_transport_ws::{Server, Tls, WsConfig, WsTransport};
+use paxoskv_transport_ws::{Server, Tls, WsTransport};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use tokio_rustls::TlsAcceptor;
 
@@ -42,7 +42,7 @@ async fn proxy(to: std::net::SocketAddr) -> (u16, Vec<u8>) {
 async fn a_trusted_certificate_lets_frames_through() {
     let mut b = Node::listening(quick()).await;
     let (port, certificate) = proxy(b.at).await;
-    let mut a = Node::dialing(WsConfig { extra_roots: vec![certificate], ..quick() });
+    let mut a = Node::dialing(configured(|config| config.extra_roots = vec![certificate]));
     a.transport.dial(&[format!("wss://localhost:{port}")]);
     let a_link = a.up().await;
     let b_link = b.up().await;
@@ -60,11 +60,11 @@ async fn a_listener_serves_its_own_certificate() {
     server.tls = Tls::default().with_certificate(file.clone(), file).await.unwrap();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let at = listener.local_addr().unwrap();
-    let config = WsConfig { listen: Some(at), ..quick() };
+    let config = configured(|config| config.listen = Some(at));
     let (_transport, routes) = WsTransport::with_tls(config, server.tls.clone()).unwrap();
     tokio::spawn(server.serve(listener, routes));
 
-    let mut dialer = Node::dialing(WsConfig { extra_roots: vec![made.cert.der().to_vec()], ..quick() });
+    let mut dialer = Node::dialing(configured(|config| config.extra_roots = vec![made.cert.der().to_vec()]));
     dialer.transport.dial(&[format!("wss://{at}")]);
     dialer.up().await;
 }
@@ -75,7 +75,7 @@ async fn an_unknown_certificate_or_a_wrong_name_does_not() {
     let (port, certificate) = proxy(b.at).await;
     let (_, another) = proxy(b.at).await;
     for (root, host) in [(another, "localhost"), (certificate, "127.0.0.1")] {
-        let mut a = Node::dialing(WsConfig { extra_roots: vec![root], ..quick() });
+        let mut a = Node::dialing(configured(|config| config.extra_roots = vec![root]));
         a.transport.dial(&[format!("wss://{host}:{port}")]);
         let Event::Unreachable { reason, refused, .. } = a.event().await else {
             panic!("the link should not come up")
