@@ -1,8 +1,8 @@
 //! A node's handshakes with all its peers: their time limits, and which failures to believe.
 //!
 //! A listener that starts an attempt for the second time has a new nonce. The dialler's reply to the first nonce then
-//! fails exactly as a wrong secret does. So a listener remembers each peer's last attempt, and neither side reports a
-//! wrong secret for an attempt that may have been restarted.
+//! fails exactly as a wrong secret does. So a listener remembers each peer's last attempt, and does not report a
+//! wrong secret for an attempt that it may have restarted.
 
 use std::time::Duration;
 
@@ -28,8 +28,8 @@ struct Entry {
     deadline: Duration,
     /// The highest attempt with this peer.
     highest: u64,
-    /// Before this time, the listener cannot have restarted the attempt.
-    trusted_until: Duration,
+    /// Whether this side may have started the attempt before. A dialler never has.
+    may_be_restarted: bool,
 }
 
 #[derive(Default)]
@@ -77,14 +77,8 @@ impl Meetings {
         let Some(meeting) = Meeting::new(&config.secret, me, peer, attempt) else { return };
         let timeout = config.link.handshake_timeout * attempt.clamp(1, MAX_TIMEOUT_FACTOR) as u32;
         let deadline = now + timeout;
-        let trusted_until = match (me < peer, attempt > highest) {
-            // Listeners of earlier releases forget an attempt after this time.
-            (true, _) => now + config.link.handshake_timeout,
-            (false, true) => Duration::MAX,
-            (false, false) => Duration::ZERO,
-        };
-        self.entries
-            .insert(peer, Entry { meeting, timeout, deadline, highest: highest.max(attempt), trusted_until });
+        let (highest, may_be_restarted) = (highest.max(attempt), attempt <= highest);
+        self.entries.insert(peer, Entry { meeting, timeout, deadline, highest, may_be_restarted });
         if self.entries.len() > config.link.max_handshakes.saturating_add(REMEMBERED)
             && let Some((&oldest, _)) = self.entries.iter().min_by_key(|(_, entry)| entry.deadline)
         {
@@ -144,7 +138,7 @@ impl Meetings {
             }
             _ => return None,
         };
-        if code == CloseCode::WrongSecret && entry.trusted_until <= now {
+        if code == CloseCode::WrongSecret && entry.may_be_restarted {
             // This also withholds the refusal from the peer. The next attempt will tell.
             entry.deadline = now;
             return None;

@@ -18,8 +18,6 @@ fn config(secret: &str) -> WebRtcConfig {
 #[derive(Default)]
 struct Pair {
     sides: [Meetings; 2],
-    /// Whether the listener forgets its attempt after 5 s, like those of earlier releases.
-    is_forgetful: bool,
     has_wrong_secret: bool,
 }
 
@@ -32,9 +30,6 @@ impl Pair {
             let now = Duration::from_millis(ms);
             if !outcomes[1].contains(&Ok(())) {
                 self.sides[0].dial(&configs[0], IDS[0], IDS[1], now);
-            }
-            if self.is_forgetful && ms == 5000 {
-                self.sides[1].abandon(IDS[0]);
             }
             for (from, side) in self.sides.iter_mut().enumerate() {
                 side.poll(now, |_, message| in_flight.push((arrival(from, ms), 1 - from, message)));
@@ -64,16 +59,6 @@ fn two_stalls(from: usize, ms: u64) -> u64 {
 #[test]
 fn late_repeat_of_the_first_step_is_not_a_wrong_secret() {
     assert_eq!(Pair::default().run(two_stalls), [[Ok(())]; 2]);
-}
-
-#[test]
-fn dialler_retries_when_a_listener_has_restarted_the_attempt() {
-    let mut pair = Pair { is_forgetful: true, ..Pair::default() };
-    // This makes it the second attempt, for which only the dialler allows more time.
-    pair.sides[0].dial(&config("a"), IDS[0], IDS[1], Duration::ZERO);
-    pair.sides[0].abandon(IDS[1]);
-    let [dialler, listener] = pair.run(two_stalls);
-    assert_eq!((dialler, listener), (vec![Ok(())], vec![Err(CloseCode::WrongSecret), Ok(())]));
 }
 
 #[test]

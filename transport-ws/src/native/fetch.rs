@@ -39,7 +39,7 @@ impl Fetcher {
         let steps = Steps::dialled(&self.hub, turn);
         let socket = open(&self.hub, address, turn, steps).await.map_err(reason)?.socket;
         let (reply, answer) = oneshot::channel();
-        // A task says goodbye even if this future is dropped. Release 0.1.1 logs a warning otherwise.
+        // A task closes the connection, so that the answer does not wait for that, and cancellation does not skip it.
         spawn(converse(Arc::clone(&self.hub), socket, steps, request, reply));
         let frame = answer.await.map_err(|_| "this node is stopping")??;
         self.failures.fetch_sub(1, Ordering::Relaxed);
