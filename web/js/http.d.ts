@@ -227,7 +227,7 @@ export interface Client extends Disposes {
     key: Key,
     change: (old: T | undefined) => T | PromiseLike<T>,
     options?: Omit<EntryOptions, "erasable" | "mutable"> & SlidingOptions & {
-      /** Starts from the node's own entry, which saves a round trip but can be outdated. Needs nodes of 0.1.2. */
+      /** Starts from the node's own entry, which saves a round trip but can be outdated. */
       guess?: boolean;
     },
   ): Promise<Revised<T>>;

@@ -4,8 +4,8 @@
 // also opens the next one in advance. A lock and its release then take one round trip each.
 
 import { now } from "./expiry.js";
-import { FALLBACK, Opener } from "./opener.js";
-import { HttpError, either, isAbsent, isTransient, isUnknownParameter } from "./request.js";
+import { Opener } from "./opener.js";
+import { HttpError, either, isTransient } from "./request.js";
 import { renew } from "./session.js";
 import { every } from "./timers.js";
 
@@ -17,23 +17,8 @@ import { every } from "./timers.js";
  * @typedef {(parameters?: Record<string, string>) => Promise<Grant>} Send
  */
 
-/** The statuses with which a gateway refuses parameters that it does not know. The request has had no effect. */
-const REFUSALS = [400, 403, 404, 405, 406, 422];
-
-/** @type {WeakMap<Nodes, number>} Until when a client leaves out the parameters that an older node has refused. */
-const fallsBackUntil = new WeakMap();
-
 /** @type {WeakMap<Nodes, Opener>} */
 const openers = new WeakMap();
-
-/** @type {(nodes: Nodes) => boolean} */
-const fallsBack = (nodes) => performance.now() < (fallsBackUntil.get(nodes) ?? 0);
-
-/** @type {(nodes: Nodes) => undefined} */
-const fallBack = (nodes) => void fallsBackUntil.set(nodes, performance.now() + FALLBACK);
-
-/** @type {(error: unknown) => boolean} Whether the request might succeed without `request` and `renew`. */
-const isRefusal = (error) => error instanceof HttpError && REFUSALS.includes(error.status ?? 0) && !isAbsent(error);
 
 /**
  * Both the session and the claim without one have failed. The claim has probably reached no node, and a grant would
@@ -45,13 +30,6 @@ export class Outage extends HttpError {
     super({ code, detail: message }, status);
     this.mayHaveActed = outcomeUnknown;
   }
-}
-
-/** @type {(nodes: Nodes, send: Send) => Promise<Grant>} A grant shows that only the parameters were refused. */
-async function sendAfterRefusal(nodes, send) {
-  const grant = await send();
-  fallBack(nodes);
-  return grant;
 }
 
 /** @type {(opener: Opener, send: Send, signal?: AbortSignal) => Promise<Grant>} Has the node open the session. */
@@ -103,7 +81,6 @@ async function sendRenewing(nodes, { id, ttl }, signal, send) {
  * @returns {Promise<Grant>}
  */
 export async function inClaimSession(nodes, options, send) {
-  if (fallsBack(nodes)) return send();
   const opener = openers.get(nodes) ?? new Opener(nodes);
   openers.set(nodes, opener);
   const spare = opener.takeSpare(options.ttl);
@@ -114,8 +91,6 @@ export async function inClaimSession(nodes, options, send) {
   try {
     return await granted;
   } catch (error) {
-    if (isUnknownParameter(error)) fallBack(nodes);
-    if (isRefusal(error)) return sendAfterRefusal(nodes, send);
     if (!(error instanceof HttpError) || error.code !== "LeaseEnded") throw error;
     // The client was paused or cut off, or a thief has ended the request. The caller queues again.
     if (options.queues) throw new HttpError({ code: "Taken", detail: "the wait was interrupted" }, error.status);
@@ -123,27 +98,3 @@ export async function inClaimSession(nodes, options, send) {
     throw error;
   }
 }
-
-/**
- * Makes one attempt at a claim, in a session that this client keeps renewing.
- *
- * @type {(nodes: Nodes, send: Send) => Promise<Grant>}
- */
-export async function inRenewedSession(nodes, send) {
-  if (fallsBack(nodes)) return send();
-  try {
-    return await send({ renew: "false" });
-  } catch (error) {
-    if (isUnknownParameter(error)) fallBack(nodes);
-    if (!isRefusal(error)) throw error;
-  }
-  return sendAfterRefusal(nodes, send);
-}
-
-/**
- * Releases the claim of a session that was opened for it. An older node or a gateway may need the token instead.
- *
- * @type {(send: (parameters: object) => Promise<unknown>, byToken: object) => Promise<unknown>}
- */
-export const releaseOwn = (send, byToken) =>
-  send({ request: "own" }).catch((error) => (isRefusal(error) ? send(byToken) : Promise.reject(error)));

@@ -24,7 +24,7 @@ export class Contact {
     return performance.now() < this.#freshUntil;
   }
 
-  /** @type {(path: string, response: Response) => void} A proxy may answer itself, and older nodes send no ID. */
+  /** @type {(path: string, response: Response) => void} A proxy may answer itself, or drop the ID. */
   heard(path, { status, headers }) {
     const isFromNode = headers.has(CLUSTER_ID) || (status < 500 && path.startsWith("/v1/"));
     if (isFromNode) this.#freshUntil = performance.now() + TRUSTED;

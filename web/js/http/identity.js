@@ -8,7 +8,7 @@ export const CLUSTER_ID = "paxoskv-cluster-id";
 export class MixedClusters extends HttpError {}
 
 export class Identity {
-  /** @type {string | undefined} The cluster's ID. Older nodes do not send it. */
+  /** @type {string | undefined} The cluster's ID, once a node has sent it. */
   id;
   /** The address that first answered with `id`. */
   #source = "";

@@ -3,14 +3,14 @@
 
 import { after } from "../common/sleep.js";
 import { LONGEST } from "./call.js";
-import { HttpError, either, isUnknownParameter } from "./request.js";
+import { HttpError, either } from "./request.js";
 
 /** The longest wait, in milliseconds: 24 days, which is about the range of a timer. */
 export const LONGEST_KEPT_ALIVE = 24 * 86_400_000;
 
 const EVENTS = "text/event-stream";
 
-/** How long a client sends ordinary requests after an older node or a proxy gave it no comments, in milliseconds. */
+/** How long a client sends ordinary requests after a proxy gave it no comments, in milliseconds. */
 const FALLBACK = 60_000;
 
 /** @type {WeakMap<object, number>} */
@@ -35,17 +35,16 @@ async function unwrap(response, onData) {
 }
 
 /**
- * Sends a request that waits for longer than `LONGEST`. Resolves to `undefined` if the node is too old for that.
+ * Sends a request that waits for longer than `LONGEST`. Resolves to `undefined` behind a proxy that buffers.
  *
  * @param {import("./nodes.js").Nodes} nodes
  * @param {import("./request.js").Request} request
  */
 export async function sendKeptAlive(nodes, request) {
   if (performance.now() < (fallsBackUntil.get(nodes) ?? 0)) return undefined;
-  const fallBack = () => void fallsBackUntil.set(nodes, performance.now() + FALLBACK);
   const silent = new AbortController();
   const giveUp = () => {
-    fallBack();
+    fallsBackUntil.set(nodes, performance.now() + FALLBACK);
     silent.abort(new HttpError({ code: "Timeout", detail: "the node has stopped responding" }, undefined, true));
   };
   let timer = after(LONGEST, giveUp);
@@ -61,11 +60,6 @@ export async function sendKeptAlive(nodes, request) {
       signal: either(request.signal, silent.signal),
       unwrap: (response) => unwrap(response, onData),
     });
-  } catch (error) {
-    // That message lists `timeout` among the known fields.
-    if (isUnknownParameter(error)) throw error;
-    if (error instanceof HttpError && error.status === 400 && error.message.includes("timeout")) return fallBack();
-    throw error;
   } finally {
     clearTimeout(timer);
   }

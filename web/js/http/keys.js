@@ -112,7 +112,7 @@ function sliding({ ttl, changeTtl }) {
  * @param {Nodes} nodes
  * @param {Options} options
  */
-async function leases(nodes, { bucket = "", session, boundTo, boundToBucket }) {
+async function leases(nodes, { session, boundTo, boundToBucket }) {
   const isBound = boundTo !== undefined;
   if (!isBound && boundToBucket !== undefined) {
     complain(nodes.strict, "options.boundToBucket: has no effect without boundTo");
@@ -120,8 +120,7 @@ async function leases(nodes, { bucket = "", session, boundTo, boundToBucket }) {
   return {
     session: session !== undefined && idOf(await session),
     bound_to: isBound && nodes.codec.key(boundTo),
-    // Older nodes refuse this parameter, and all default to the key's bucket.
-    bound_to_bucket: isBound && (boundToBucket ?? "") !== bucket && (boundToBucket ?? ""),
+    bound_to_bucket: isBound && (boundToBucket ?? ""),
   };
 }
 

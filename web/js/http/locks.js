@@ -6,12 +6,12 @@ import { warnAllIgnored } from "../common/ignored.js";
 import { sleep } from "../common/sleep.js";
 import { warn } from "../common/warn.js";
 import { ATTEMPT, GRACE, LONGEST, PATIENCE, backoff, call, hasTimeToRetry, needsCheck } from "./call.js";
-import { Outage, inClaimSession, inRenewedSession, releaseOwn } from "./claim_session.js";
+import { Outage, inClaimSession } from "./claim_session.js";
 import { LONGEST_KEPT_ALIVE, sendKeptAlive } from "./keep_alive.js";
 import { RETRY } from "./nodes.js";
 import { age } from "./opener.js";
 import { complain, ignore, lacking, read } from "./options.js";
-import { HttpError, either, ignoreAbsent, invalid, query, time, warnOfCallersInput } from "./request.js";
+import { HttpError, either, ignoreAbsent, invalid, query, time } from "./request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./session.js";
 import { POLL_PAUSE, Place, waitOrPoll } from "./waiting.js";
 import { afterWithdrawal, finish } from "./withdrawals.js";
@@ -109,15 +109,14 @@ function attempt(nodes, claim, options, deadline, allowed) {
     const wait = longest && Math.max(QUEUES, Math.min(longest, allowed - Math.floor(performance.now() - started)));
     const path = claim.path + query({ ...parameters, ...more, wait: time(wait) });
     const limit = Math.min(deadline - performance.now(), wait + PATIENCE) + GRACE;
-    const post = { method: "POST", path, body: claim.body, signal, limit, onWarning: warnOfCallersInput };
+    const post = { method: "POST", path, body: claim.body, signal, limit };
     if (wait > LONGEST) return sendKeptAlive(nodes, post).then((granted) => granted ?? send(more, LONGEST));
     const long = Math.min(deadline - performance.now(), LONGEST);
     if (wait > 0 || timeout === undefined || long <= ATTEMPT) return nodes.send(post);
-    // A request that does not queue would get only the node's default time. Older nodes refuse this parameter.
-    const extended = { ...post, path: `${path}&timeout=${time(long)}`, limit: long + GRACE };
-    return nodes.send(extended).catch((error) => (error?.status === 400 ? nodes.send(post) : Promise.reject(error)));
+    // A request that does not queue would get only the node's default time.
+    return nodes.send({ ...post, path: `${path}&timeout=${time(long)}`, limit: long + GRACE });
   };
-  if (session !== undefined) return isRenewed && allowed > 0 ? inRenewedSession(nodes, send) : send();
+  if (session !== undefined) return send(isRenewed && allowed > 0 ? { renew: "false" } : {});
   const opening = allowed > 0 ? Math.min(allowed, OPENING) : timeout === undefined ? ATTEMPT : LONGEST;
   const limit = Math.max(0, Math.min(opening, deadline - started));
   return inClaimSession(nodes, { ttl, timeout: limit, queues: allowed > 0, signal }, send);
@@ -197,7 +196,7 @@ async function take(nodes, claim, options) {
   const granted = request(nodes, claim, place, { ...options, ...limits });
   granted.catch(() => finish(nodes, claim, String(id)));
   const { token, session, ttl_ms: ttl, sent } = await granted.finally(() => place.leave());
-  const isOwn = session !== id?.toLowerCase();
+  const isOwn = id === undefined;
   /** @type {Renewals | undefined} */
   let renewals;
   const over = new AbortController();
@@ -214,17 +213,12 @@ async function take(nodes, claim, options) {
   const release = async (unused) => {
     warnAllIgnored(unused, "release takes no options");
     finish(nodes, claim, String(id));
-    // A session that a node holds acquires only once, so it needs no token, which older nodes would refuse.
-    const byToken = { token: TTL_SESSION.test(session) ? token : undefined };
+    const claimed = sent && !isSeen ? { request: "own" } : { token };
+    const path = claim.path + query({ ...claim.parameters, session: detach(), ...claimed });
     const timeout = isOwn ? Math.min(ttl, 5000) : undefined;
-    const send = (/** @type {object} */ named) => {
-      const path = claim.path + query({ ...claim.parameters, session: detach(), ...named });
-      return insist(nodes, session, "DELETE", path, { ttl, timeout });
-    };
-    await (released = (sent && !isSeen ? releaseOwn(send, byToken) : send(byToken)).catch(ignoreAbsent));
+    await (released = insist(nodes, session, "DELETE", path, { ttl, timeout }).catch(ignoreAbsent));
   };
   try {
-    if (isOwn && id) throw new HttpError({ code: "Unsupported", detail: "the node ignores `session`: upgrade it" });
     if (!signal) {
       // The response may have been delayed for any time, so the claim lasts from when a renewal was sent.
       const isFresh = sent !== undefined && age(sent) < ttl / 3;
@@ -266,7 +260,7 @@ async function reconcile({ steal, session, ttl, ...rest }, strict) {
   if (steal && rest.mode === "shared") steal = ignore(strict, "steal", 'it cannot be used with mode: "shared"');
   if (rest.ifAvailable && rest.wait) complain(strict, "options.wait: has no effect with ifAvailable");
   if (session !== undefined && !TTL_SESSION.test(idOf(await session))) {
-    session = ignore(strict, "session", "expected a session with a TTL, from a cluster whose seats are all upgraded");
+    session = ignore(strict, "session", "expected a session with a TTL");
   }
   if (session !== undefined && ttl !== undefined) ttl = ignore(strict, "ttl", "the session has its own");
   return { ...rest, steal, session, ttl };
@@ -285,10 +279,6 @@ export async function lock(nodes, name, options, task) {
   const mode = limit > 1 ? "shared" : (options.mode ?? "exclusive");
   const claim = claimOf("locks", name);
   const acquired = await acquire(nodes, claim, options).catch((error) => {
-    if (error?.status === 400 && error.message.includes("unknown field `limit`")) {
-      const detail = "this node's release has no locks with a limit: upgrade all nodes, and finish the upgrade";
-      throw new HttpError({ code: "Unsupported", detail }, error.status);
-    }
     // After an unanswered attempt, the lock may be taken by this very call.
     const isOwn = error?.outcomeUnknown && options.session === undefined;
     if (!ifAvailable || error?.code !== "Taken" || isOwn) throw error;

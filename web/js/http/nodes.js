@@ -349,23 +349,14 @@ export class Nodes {
   async #attempt(at, request, read) {
     const [address, isWrite] = [String(this.#addresses[at]), request.method !== "GET"];
     const headers = { ...this.#headers, ...request.headers, ...request.identify?.() };
-    const swapId = headers["paxoskv-swap-id"];
     // A node of another cluster then refuses the write, instead of the client noticing afterwards.
     if (isWrite && this.identity.id && this.#addresses.length > 1) {
       headers[CLUSTER_ID] = this.identity.id;
     }
     const check = (/** @type {Response} */ response) => {
       const { ok, status, headers } = response;
-      const id = headers.get(CLUSTER_ID);
-      if (!id && ok && isWrite) {
-        const report = request.onWarning ?? warn;
-        report(`${address} runs an older release: its locks end with it, and several erases can win`);
-      }
-      this.identity.check(address, id, isWrite && (ok || status >= 500));
+      this.identity.check(address, headers.get(CLUSTER_ID), isWrite && (ok || status >= 500));
       this.#contacts[at]?.heard(request.path, response);
-      if (!id && status === 404 && swapId?.endsWith(";retry")) {
-        throw new HttpError({ code: "Unsupported", detail: `${address} cannot recognise a repeat: upgrade it` });
-      }
     };
     try {
       const body = await attempt(address, { ...request, headers }, { check, read, parse: (t) => this.codec.parse(t) });

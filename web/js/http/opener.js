@@ -16,8 +16,8 @@ import { HttpError, isTransient, query, time } from "./request.js";
  * @typedef {{ ttl?: number, timeout: number, signal?: AbortSignal }} Options
  */
 
-/** How long a client does without a route or a parameter that was refused, in milliseconds. */
-export const FALLBACK = 60_000;
+/** How long a client does without a blocked route, in milliseconds. */
+const FALLBACK = 60_000;
 
 /** The longest TTL of a session that is opened in advance, in milliseconds. A client that exits leaves it to expire. */
 const MAX_SPARE_TTL = 30_000;

@@ -73,13 +73,6 @@ export const isTransient = (error) =>
   !["Unsupported", "StoreFull"].includes(error.code) &&
   (["Closed", "Timeout", "NoQuorum"].includes(error.code) || error.status === 429 || (error.status ?? 0) >= 500);
 
-/** @type {(text: string) => void} Drops an older node's warnings of parameters that this client can do without. */
-export const warnOfCallersInput = (text) => void (/^(renew|request):/.test(text) || warn(text));
-
-/** @type {(error: unknown) => boolean} Whether an older node has refused one of them. */
-export const isUnknownParameter = (error) =>
-  error instanceof HttpError && error.status === 400 && /unknown field `(claim|renew|request)`/.test(error.message);
-
 /** @param {unknown} error */
 export const isAbsent = (error) => error instanceof HttpError && error.code === "Absent";
 
@@ -150,14 +143,13 @@ export async function attempt(address, request, { check, parse, read }) {
   if (until < Infinity) path += `${path.includes("?") ? "&" : "?"}until=${time(until)}`;
   const isWrite = method !== "GET";
   if (body !== undefined) headers = { "content-type": "application/json", ...headers };
-  // Older nodes do not forbid caching. Some server runtimes refuse this option.
+  // Chromium's cache holds a read back while another for the same URL is pending. Some servers refuse this option.
   const uncached = globalThis.location ? { cache: /** @type {const} */ ("no-store") } : {};
   let response, problem, text;
   try {
     response = await fetch(address + path, { method, headers, body, signal, ...uncached });
     check(response);
-    // An older node warns of the parameter that it refuses, which is none of the caller's.
-    const warnings = unwrap && response.status === 400 ? null : response.headers.get("paxoskv-warning");
+    const warnings = response.headers.get("paxoskv-warning");
     warnings?.match(/"[^"]*"/g)?.forEach((text) => (request.onWarning ?? warn)(text.slice(1, -1)));
     if (unwrap) response = await unwrap(response);
     if (response.ok && read) return await read(response);

@@ -6,7 +6,7 @@ import { sleep } from "../common/sleep.js";
 import { GRACE, LONGEST, PATIENCE, backoff, hasTimeToRetry } from "./call.js";
 import { Expiry } from "./expiry.js";
 import { lacking } from "./options.js";
-import { HttpError, ignoreAbsent, isAbsent, query, time, warnOfCallersInput } from "./request.js";
+import { HttpError, ignoreAbsent, isAbsent, query, time } from "./request.js";
 import { once } from "./timers.js";
 
 /**
@@ -46,7 +46,7 @@ const pathOf = (id) => `/v1/sessions/${encodeURIComponent(id)}`;
 export function insist(nodes, id, method, path, { ttl = TIMEOUT, timeout = TIMEOUT, signal }) {
   // The cluster holds a session whose ID has 0 in the middle. Any other is known only to the node that opened it.
   const plan = { gap: Math.min(ttl / 8, 2000), limit: timeout, isLocal: id.split(".")[1] !== "0" };
-  return nodes.hedge({ method, path, signal, onWarning: warnOfCallersInput }, plan);
+  return nodes.hedge({ method, path, signal }, plan);
 }
 
 /**

@@ -53,8 +53,6 @@ export class Watch {
   /** @type {{ cluster: string | undefined } | undefined} Set once a reset is queued for `onReset`. */
   #lastReset;
   #owesReset = false;
-  /** Whether the node has yet to confirm that it sends the whole state. */
-  #awaitsReset = false;
   #connection = 0;
   #failures = 0;
   #wasOpen = false;
@@ -131,7 +129,6 @@ export class Watch {
   /** @param {AbortController} done */
   async #connect(done) {
     await this.#nodes.survey();
-    this.#awaitsReset = this.#command.prefix !== undefined && this.#command.last !== undefined;
     const fits = JSON.stringify(this.#command).length < LONGEST_COMMAND;
     const socket = fits && (await this.#socket.get());
     if (socket) return socket.carry(this.#command, (event) => this.#receive(event), done.signal);
@@ -150,10 +147,6 @@ export class Watch {
   #receive({ event, id, data }) {
     [this.#failures, this.#wasOpen] = [0, true];
     if (event === "quorum") this.#report(data.quorum);
-    if (event === "listed" ? !data.exact : event === "state" && this.#awaitsReset) {
-      const detail = "a prefix watch cannot resume, because a node runs an older release: upgrade all nodes";
-      return this.#end({ error: new HttpError({ code: "Unsupported", detail }) });
-    }
     if (event === "listed") this.#vacateMissing();
     if (event === "reset") this.#nodes.identity.check("the node of a watch", data.cluster);
     if (event === "reset") this.#reset();
@@ -184,7 +177,6 @@ export class Watch {
       [this.#reported, this.#unread, this.#lastReset, this.#owesReset] = [new Reported(), [], { cluster }, true];
       this.#wake();
     }
-    this.#awaitsReset = false;
     this.#reported.startListing();
   }
 

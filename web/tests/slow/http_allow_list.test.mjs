@@ -1,4 +1,4 @@
-// Claims of `paxoskv/http` behind a scripted proxy that lacks `POST /v1/sessions`, or the parameters that go with it.
+// Claims of `paxoskv/http` behind a scripted proxy that lacks `POST /v1/sessions`.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -69,13 +69,12 @@ describe("a claim does without its session", SUITE, () => {
 });
 
 describe("a claim", SUITE, () => {
-  test("does without parameters that a gateway refuses", async (t) => {
-    const filter = (response, url) => (/renew=|request=/.test(url) ? fromProxy(403) : grant)(response);
+  test("is not sent again in another form after a refusal", async (t) => {
     for (const optionsFor of [() => ({}), async (client) => ({ session: await client.openSession() })]) {
+      const filter = (response, url) => (url.startsWith("/v1/locks/") ? fromProxy(403) : grant)(response);
       const { client, claims } = await behindProxy(t, grant, filter);
-      const options = await optionsFor(client);
-      for (const name of ["a", "b"]) assert.equal(await client.lock(name, options, tokenOf), GRANT.token);
-      assert.equal(claims.filter((url) => url.includes("/locks/b")).length, 1);
+      await assert.rejects(client.lock("l", await optionsFor(client), tokenOf), { status: 403 });
+      assert.equal(claims.filter((url) => url.startsWith("/v1/locks/")).length, 1);
     }
   });
 
