@@ -16,7 +16,7 @@ import urllib3
 
 from .hosts import Host
 from .passes import PassFile
-from .responses import Json, LostResultError, OlderReleaseError, Response, UnavailableError, parse, watched_values
+from .responses import Json, LostResultError, Response, UnavailableError, parse, watched_values
 
 LOG = logging.getLogger(__name__)
 
@@ -93,7 +93,6 @@ class Client:
         headers = {"If-Match": f'"{version}"', "Paxoskv-Swap-Id": swap_id} if version else {}
         failure: UnavailableError | None = None
         tried: set[int] = set()
-        older: set[int] = set()
         while (left := deadline - time.monotonic()) > 0:
             node = self._current
             silence = min(left, self.timeout * ATTEMPT_SHARE, math.inf if node in tried else self.first_silence)
@@ -102,9 +101,7 @@ class Client:
                 response = self.attempt(method, path, query or {}, value, headers, silence)
                 return replace(response, is_repeat=failure is not None)
             except UnavailableError as error:
-                if isinstance(error, OlderReleaseError):
-                    older.add(node)
-                if len(older) == len(self._hosts) or (version and isinstance(error, LostResultError)):
+                if version and isinstance(error, LostResultError):
                     raise
                 LOG.log(logging.DEBUG if failure else logging.WARNING, "trying another node: %s", error)
                 failure = failure or error

@@ -2,7 +2,6 @@
 
 import json
 import logging
-import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -18,12 +17,6 @@ Json = dict[str, Any]
 EVENTS = "text/event-stream"
 # Statuses that describe a key, a lock or a session, and are for the caller to interpret.
 RESULTS = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT, HTTPStatus.PRECONDITION_FAILED)
-# How released nodes refuse what they lack. Only the text tells these from a bad request or a vacant key.
-OLDER_RELEASE = (
-    (HTTPStatus.BAD_REQUEST, ".*unknown field `"),
-    (HTTPStatus.NOT_FOUND, "no such path "),
-    (HTTPStatus.METHOD_NOT_ALLOWED, "method not allowed"),
-)
 
 
 class RequestError(Exception):
@@ -32,10 +25,6 @@ class RequestError(Exception):
 
 class UnavailableError(RequestError):
     """No node has answered. A write may still take effect."""
-
-
-class OlderReleaseError(UnavailableError):
-    """A node has refused a request that its release lacks."""
 
 
 class LostResultError(UnavailableError):
@@ -76,8 +65,6 @@ def parse(answer: urllib3.BaseHTTPResponse, sent: float) -> Response:
     else:
         status, body = answer.status, _object(answer.data or b"{}", answer.status)
     detail = str(body.get("detail", status))
-    if any(status == refusal and re.match(text, detail) for refusal, text in OLDER_RELEASE):
-        raise OlderReleaseError(f"upgrade this node, which runs an older release: {detail}")
     if status == HTTPStatus.GATEWAY_TIMEOUT and (body.get("forgotten") or body.get("code") == "LeaseEnded"):
         raise LostResultError(detail)
     is_other_cluster = status == HTTPStatus.CONFLICT and body.get("code") == "Refused"

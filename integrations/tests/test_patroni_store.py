@@ -12,7 +12,6 @@ from patroni.dcs import AbstractDCS, get_dcs
 from patroni.exceptions import DCSError, PatroniFatalException
 
 from name_server import NameServer
-from older_node import OF_25931697, older_node
 from paxoskv_patroni.client import Client, key_path
 from paxoskv_patroni.leader import LeaderLock
 from servers import LONGEST_WAIT, Servers, address, host_name, wait_for
@@ -150,14 +149,6 @@ def test_certificate_must_match_the_name(connect: Connect, servers: Servers, nam
     name_server.records["other.test"] = [address(1)]
     with pytest.raises(DCSError, match="Hostname mismatch"):
         connect("anna", retry_timeout=SHORT, paxoskv=section_for(servers, "other.test:7400")).get_cluster()
-
-
-def test_moves_on_from_an_older_node(connect: Connect, servers: Servers) -> None:
-    with older_node(servers, OF_25931697) as older:
-        for call in ("attempt_to_acquire_leader", "get_cluster", "delete_cluster"):
-            assert getattr(connect("anna", paxoskv=section_for(servers, older, *servers.hosts)), call)()
-        with pytest.raises(DCSError, match="upgrade this node"):
-            connect("anna", paxoskv=section_for(servers, older)).get_cluster()
 
 
 @pytest.mark.parametrize("problem", [b'{"code":"Timeout","forgotten":true}', b'{"code":"LeaseEnded"}'])

@@ -15,7 +15,6 @@ import pytest
 import tooz
 from tooz.coordination import CoordinationDriver, GroupNotCreated, get_coordinator
 
-from older_node import OF_25931697, older_node
 from paxoskv_tooz.client import Client
 from paxoskv_tooz.lock import Lock
 from servers import LONGEST_WAIT, SEATS, Servers, wait_for
@@ -161,16 +160,6 @@ def test_interrupt_withdraws_the_request(servers: Servers, monkeypatch: pytest.M
         anna.get_lock(b"camera").acquire()
     assert anna.get_lock(b"camera").acquire(blocking=False)
     anna.stop()
-
-
-@pytest.mark.usefixtures("in_order")
-def test_lock_moves_on_from_an_older_node(servers: Servers) -> None:
-    options = urlencode({**servers.credentials(), "request_timeout": SHORT})
-    with older_node(servers, OF_25931697) as older:
-        with get_coordinator(f"paxoskv://{older},{servers.hosts[1]}?{options}", b"anna").get_lock(b"tape"):
-            pass
-        with pytest.raises(tooz.ToozError, match="upgrade this node"):
-            get_coordinator(f"paxoskv://{older}?{options}", b"anna").get_lock(b"tape").acquire()
 
 
 def test_stops_during_an_outage(servers: Servers, caplog: pytest.LogCaptureFixture) -> None:

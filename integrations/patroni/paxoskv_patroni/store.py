@@ -8,7 +8,6 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import wraps
-from http import HTTPStatus
 from typing import Literal, ParamSpec, TypeVar
 
 from patroni.dcs import AbstractDCS, Cluster, Leader
@@ -131,12 +130,8 @@ class PaxosKV(AbstractDCS):
 
     @_or_false
     def touch_member(self, data: Json) -> bool:
-        path, sliding = key_path(self.member_path), {"set": "", "ttl": duration(self._ttl)}
-        value, deadline = json.dumps(data), self._write_deadline()
-        response = self._client.request("PUT", path, sliding, value, deadline=deadline)
-        if response.status == HTTPStatus.CONFLICT:
-            # Older nodes refuse this flag, so it is sent only when needed.
-            response = self._client.request("PUT", path, {**sliding, "change_ttl": ""}, value, deadline=deadline)
+        path, sliding = key_path(self.member_path), {"set": "", "ttl": duration(self._ttl), "change_ttl": ""}
+        response = self._client.request("PUT", path, sliding, json.dumps(data), deadline=self._write_deadline())
         return bool(response.require())
 
     @_or_false

@@ -10,7 +10,7 @@ from tooz import locking, utils
 
 from .client import ATTEMPT_SHARE, RETRY_PAUSE, Client, Query, duration
 from .errors import translated
-from .responses import EVENTS, OlderReleaseError, Response, UnavailableError
+from .responses import EVENTS, Response, UnavailableError
 from .session import Session
 
 LOG = logging.getLogger(__name__)
@@ -54,26 +54,20 @@ class Lock(locking.Lock):
 
     def _take(self, mode: Query, end: float) -> Session | None:
         """Returns None if the lock is still taken at `end`."""
-        # Refusals are immediate, so an unbroken run of them means that no node will do.
-        refusals_end = self._client.deadline()
         while True:
             # A repeat could queue behind its own grant, so it needs a new session.
             session = Session(self._client, self._ttl)
             try:
                 if self._request(session, mode, end):
                     return session
-            except UnavailableError as error:
-                is_refusal = isinstance(error, OlderReleaseError)
-                if not is_refusal:
-                    refusals_end = self._client.deadline()
-                is_late = time.monotonic() > min(refusals_end, end + self._client.timeout)
+            except UnavailableError:
+                is_late = time.monotonic() > end + self._client.timeout
                 # A second steal could hit the next holder.
-                if is_late or self._client.has_timed_out or (mode == STEAL and not is_refusal):
+                if is_late or self._client.has_timed_out or mode == STEAL:
                     raise
             else:
                 if time.monotonic() >= end:
                     return None
-                refusals_end = self._client.deadline()
             time.sleep(RETRY_PAUSE)
 
     def _request(self, session: Session, mode: Query, end: float) -> bool:
