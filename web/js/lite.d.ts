@@ -23,7 +23,7 @@ export interface PutOptions extends TimedOptions {
   expiresIn?: Milliseconds | undefined;
   /** Anyone may `erase` the entry. */
   erasable?: boolean | undefined;
-  /** The value can change, and the entry is erasable. `Unsupported` while a tab of a release without swaps is open. */
+  /** The value can change, and the entry is erasable. */
   mutable?: boolean | undefined;
 }
 

@@ -102,7 +102,7 @@ export interface Network {
 export interface Recovered {
   /**
    * How long before the recovery the data was last known to be current. Later writes may be missing, as may those of
-   * about one `heartbeat` before. It is `undefined` if no copy has a date, as with those of earlier releases.
+   * about one `heartbeat` before. It is `undefined` if no copy has a date.
    */
   readonly age: Milliseconds | undefined;
   /** The number of other devices whose data was merged into this one's. */

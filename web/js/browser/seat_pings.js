@@ -1,8 +1,8 @@
 // Finds the seats of hung tabs long before their links time out.
 //
 // A tab posts `ping` on the channel `paxoskv/<cluster>/pings`, and each seat replies with its number. Replies need no
-// timer, which a hidden page may lack. Seats of older releases never reply, so one that does also holds the Web Lock
-// `paxoskv/<cluster>/pings/<seat>`.
+// timer, which a hidden page may lack. Only tabs that fill free seats reply: those with the option `seat` do not. So
+// one that replies also holds the Web Lock `paxoskv/<cluster>/pings/<seat>`.
 
 import { clock } from "../common/clock.js";
 import { onAbort } from "../common/waiting.js";

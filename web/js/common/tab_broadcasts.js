@@ -1,7 +1,7 @@
 // `broadcast` among the tabs of one browser, for lite and the full builds.
 //
 // The message goes out once, on a channel. So it also reaches members that are frozen, which hold no presence lock. The
-// sender waits only for the members that hold one. Tabs of 0.1.1 do not listen to the channel, and each gets a `send`.
+// sender waits only for the members that hold one.
 
 import { ignore } from "./errors.js";
 import { sleep } from "./sleep.js";
@@ -9,7 +9,7 @@ import { onAbort } from "./waiting.js";
 import { warn } from "./warn.js";
 
 /** @typedef {{ from: string, data: any }} Broadcast */
-/** @typedef {{ id: string, listens: boolean }} Recipient */
+/** @typedef {{ id: string }} Recipient */
 /** @typedef {{ message: Broadcast | undefined, signal: AbortSignal, confirmed: number }} Call */
 /** @typedef {{ id: string, by: string, accepted: boolean[] }} Reply */
 
@@ -118,10 +118,7 @@ export class Broadcasts {
       await new Promise((resolve, reject) => {
         stop = onAbort([signal], reject);
         /** @param {Recipient[]} all */
-        const finish = (all) => {
-          const sends = all.filter(({ listens }) => !message || !listens).map(reach);
-          (sends.length ? Promise.all([...sends, replied]) : replied).then(resolve, reject);
-        };
+        const finish = (all) => void (message ? replied : Promise.all(all.map(reach))).then(resolve, reject);
         listed.then(finish).catch(reject);
       });
     } finally {
@@ -147,7 +144,7 @@ export class Broadcasts {
     const posted = calls.filter(({ message, signal }) => message && !signal.aborted);
     if (!posted.length) return;
     const [id, end] = [crypto.randomUUID(), performance.now() + timeout];
-    const waiting = new Set(listed.filter(({ listens }) => listens).map((recipient) => recipient.id));
+    const waiting = new Set(listed.map((recipient) => recipient.id));
     this.#open()?.postMessage({ id, messages: posted.map(({ message }) => message) });
     const replied = new Promise((resolve) => {
       this.#pending.set(id, ({ by, accepted }) => {

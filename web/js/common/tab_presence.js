@@ -12,7 +12,7 @@ import { firstAborted, onAbort } from "./waiting.js";
 /** @import { Iteration } from "../types/cluster.js" */
 /** @import { ListedMember, Presence } from "../types/presence.js" */
 /** @typedef {{ id: string, ended?: Promise<void>, isClosed?: () => boolean }} Address The member's own session. */
-/** @typedef {{ lock: string, memberId: string, sequence: number, id: string, value: any, listens: boolean }} Entry */
+/** @typedef {{ lock: string, memberId: string, sequence: number, id: string, value: any }} Entry */
 
 /**
  * @typedef {object} Host An entry's member.
@@ -91,7 +91,7 @@ export class TabPresence {
     const address = await open();
     if (address.id !== this.#address?.id) address.ended?.then(() => this.#outlive(address));
     this.#address = address;
-    // The last item says that it listens to the channel of `tab_broadcasts.js`, which tabs of 0.1.1 do not.
+    // Without the last item, tabs of 0.1.2 would send this member each broadcast twice.
     const lock = this.#prefix + JSON.stringify([memberId, ++this.#sequence, address.id, this.#value, true]);
     /** @type {() => void} */
     const release = await new Promise((granted, failed) => {
@@ -118,8 +118,8 @@ export class TabPresence {
     const { held = [] } = await locks().query();
     const entries = held.flatMap(({ name: lock = "", mode }) => {
       if (mode === "shared" || !lock.startsWith(this.#prefix)) return [];
-      const [memberId, sequence, id, value, listens = false] = JSON.parse(lock.slice(this.#prefix.length));
-      return { lock, memberId, sequence, id, value: unpack(value), listens };
+      const [memberId, sequence, id, value] = JSON.parse(lock.slice(this.#prefix.length));
+      return { lock, memberId, sequence, id, value: unpack(value) };
     });
     entries.sort((one, other) => one.memberId.localeCompare(other.memberId) || one.sequence - other.sequence);
     return [...new Map(entries.map((entry) => [entry.memberId, entry])).values()];

@@ -20,7 +20,7 @@ import { warnIfMixed } from "../common/mixed_entries.js";
 import { Server, resultOf } from "../common/serve.js";
 import { TabPresence } from "../common/tab_presence.js";
 import { Membership, restored } from "./membership.js";
-import { checkRevisable, isAt, refuseOlderTabs, shown, versionOf } from "./mutable.js";
+import { checkRevisable, isAt, shown, versionOf } from "./mutable.js";
 
 export { PaxosError };
 
@@ -217,8 +217,7 @@ class Cluster {
   }
 
   /** Resolves to `undefined` if the entry that was in the way has ended. */
-  async #create(id, entry) {
-    if (entry.revision === 0) await refuseOlderTabs(this.#tab);
+  #create(id, entry) {
     return this.#choose(id, (old) => (!old || old.vacant ? { ...entry, generation: old?.generation ?? 0 } : undefined));
   }
 

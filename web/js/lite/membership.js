@@ -9,7 +9,6 @@ import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 import { Tab } from "./lite_tab.js";
-import { revisionsLock } from "./mutable.js";
 import { Store } from "./store.js";
 
 /** @typedef {{ timeout?: number, signal?: AbortSignal }} Limits */
@@ -51,7 +50,8 @@ async function enter(tab, store) {
   await store.open();
   const replaced = await renewLocks(tab.over, tab.scope, store.identity);
   onAbort([tab.over], onAbort([replaced], (/** @type {unknown} */ reason) => tab.leave(reason)));
-  await tab.live(revisionsLock(tab.scope));
+  // Tabs of 0.1.2 refuse to create mutable keys while any member lacks this Web Lock.
+  await tab.live(`${tab.scope}/revisions`);
   compareLocks(tab.presence(tab.id), tab.over);
 }
 

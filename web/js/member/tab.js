@@ -163,7 +163,7 @@ export class Tab {
     this.holdings.forEach((owner) => owner.lose("frozen"));
     this.lockRequests.forEach((request) => request.cancel());
     this.queue?.close();
-    // A tab that is leaving has released `locks/queue`, so `outwaitOlderTabs` would wait for its nodes.
+    // A tab that is leaving has released `locks/queue`, so the lock queues of 0.1.2 tabs would wait for its nodes.
     if (this.leaving.aborted) this.seats?.nodes.forEach((node) => node.stop());
     if (this.plan.tabs && this.node) abandon(this);
   }

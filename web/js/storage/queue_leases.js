@@ -3,8 +3,8 @@
 /** @typedef {{ name: string, generation: number }} Claim */
 
 /**
- * The `node` of a row with a TTL. Tabs end a row's session once that Web Lock is free. Browsers refuse names that
- * start with "-", so a tab of a release without TTLs fails with `Refused` instead of ending the session early.
+ * The `node` of a row with a TTL. Tabs end any other row's session once the Web Lock of its `node` is free. No Web
+ * Lock can have this name.
  */
 export const NO_NODE = "-";
 

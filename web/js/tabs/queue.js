@@ -3,7 +3,6 @@
 // The browser puts requests in order, so a lock passes on without a round of Paxos. `queue_order.js` says when a request is granted.
 // The cluster decides what the browser cannot: which fencing tokens are used up, and that the session of a silent tab has ended.
 
-import { outwaitOlderTabs } from "../browser/lock_ways.js";
 import { isFree, whenFree } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
@@ -79,12 +78,7 @@ export class Queue {
   constructor(tab) {
     this.#tab = tab;
     this.#tokens = new Tokens(tab);
-    this.#rows = new Rows(tab.plan.name, tab.retry, async () => {
-      const first = await this.#tokens.firstUnused();
-      // A quorum of the seats is of this release now, so no older tab gets a lock from here on.
-      await outwaitOlderTabs(tab.plan.name, this.#rows.ended);
-      return first;
-    });
+    this.#rows = new Rows(tab.plan.name, tab.retry, () => this.#tokens.firstUnused());
     this.#rows.onidle = () => this.#closeSpare();
     this.#rows.onend = () => {
       this.#owners.forEach((owner) => owner.lose("stored"));

@@ -9,7 +9,7 @@
 const capacity = ({ mode, limit }) => limit ?? (mode === "shared" ? Infinity : 1);
 
 /**
- * Tabs of the previous release ignore a row's limit. They take the row as exclusive, and so never exceed that.
+ * The stored form of a request. A row with a limit always has the mode "exclusive".
  *
  * @param {Wanted} request
  * @returns {Wanted}

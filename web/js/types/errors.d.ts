@@ -23,7 +23,7 @@ export type ErrorCode =
   | "InvalidArgument"
   /** `swap`, `set` or `update` found a key that is not mutable. */
   | "WriteOnce"
-  /** Mutable keys and TTL sessions need every seat to run a release that has them. */
+  /** This entry point or this kind of cluster lacks the feature, or a seat's release does. */
   | "Unsupported"
   /** The write would exceed a seat's `quota`, and has had no effect. */
   | "StoreFull"

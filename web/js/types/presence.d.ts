@@ -10,8 +10,7 @@ export interface Member<T = unknown> {
 
 export interface ListedMember<T = unknown> extends Member<T> {
   /**
-   * A list has each once. In a room it is `Room.memberId`, but that of an earlier release's member changes on a reload.
-   * Among tabs it lasts as long as the cluster's handle.
+   * A list has each once. In a room it is `Room.memberId`. Among tabs it lasts as long as the cluster's handle.
    */
   readonly memberId: string;
 }

@@ -42,7 +42,7 @@ export class Members {
     const known = this.#nodes.get(node);
     if (Number(number) < Number(known?.id.split(".")[2])) return false;
     if (vacant || !this.#isWanted({ value })) return this.#nodes.delete(node);
-    // Members of earlier releases have no tag.
+    // A member without a `memberId`, or with one that is too large, has no tag.
     this.#nodes.set(node, { memberId: node, joinedAt: 0, ...known, ...this.#tags.get(id), id, value });
     return true;
   }

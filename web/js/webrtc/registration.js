@@ -14,7 +14,7 @@ export const BUCKET = "paxoskv.presence";
 /** These writes run in the background, so `defaultTimeout` does not apply. */
 const OPTIONS = { bucket: BUCKET, timeout: Infinity };
 
-/** Ends the name of a second key, which holds `[memberId, joinedAt]`. Earlier releases skip it. */
+/** Ends the name of a second key, which holds `[memberId, joinedAt]`. */
 export const TAG = "+";
 
 /** The first and the longest pause after a failed write, in milliseconds. */

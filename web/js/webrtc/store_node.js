@@ -17,7 +17,10 @@ const RETRY = 1_000;
 /** How long a tab that leaves waits for its store, in milliseconds. A blocked deletion keeps it from opening. */
 const OPENING = 10_000;
 
-/** Devices of earlier releases claim an absent device's seat, which a node allows only if it has an `autoReplace`. */
+/**
+ * With an `autoReplace`, a spare whose seat has gone to another store keeps running until `core/src/room` moves it.
+ * Seats compare their values, and warn of a difference.
+ */
 const AUTO_REPLACE = 24 * 60 * 60 * 1000;
 
 export class StoreNode {

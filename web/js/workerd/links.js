@@ -11,7 +11,7 @@ import { unlessAborted } from "../common/waiting.js";
 /** The path carries the version of this handshake. The host is never resolved. */
 const ADDRESS = "https://seat.invalid/paxoskv/1";
 const TOKEN = "Paxoskv-Link-Token";
-/** The number of the object that dials. Observers and older releases do not send it. */
+/** The number of the object that dials. Observers do not send it. */
 const FROM = "Paxoskv-Link-From";
 
 /** In milliseconds: the range of pauses after failed attempts, and the shortest timeout of one attempt. */

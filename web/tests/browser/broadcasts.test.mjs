@@ -1,4 +1,4 @@
-// `broadcast` to tabs that are frozen, busy, gone, or of an earlier release.
+// `broadcast` to tabs that are frozen, busy or gone.
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
@@ -64,24 +64,6 @@ for (const entry of Object.keys(ENTRIES)) {
     const from = await sessionOf(sender);
     const received = await recipient.evaluate(() => globalThis.take(6));
     assert.deepEqual(received.map((message) => [message.from, message.data]), range(6).map((n) => [from, n]));
-  });
-
-  test(`${entry}: a tab that does not listen to the channel gets a send, and no other tab gets two`, async (t) => {
-    const [sender, recipient] = await pair(t, entry);
-    const received = await sender.evaluate(async () => {
-      const older = await globalThis.paxoskv.join("app");
-      const { held } = await navigator.locks.query();
-      const [prefix] = held.find(({ name }) => name.startsWith("paxoskv-presence/")).name.split("[");
-      // A member of 0.1.1 registers with this lock.
-      const { id } = await older.session;
-      const lock = prefix + JSON.stringify(["older", 1, id, []]);
-      await new Promise((granted) => navigator.locks.request(lock, () => new Promise(granted)));
-      const count = await globalThis.cluster.broadcast("news", { timeout: 60_000 });
-      return [count, (await older.messages().next()).value.data];
-    });
-    assert.deepEqual(received, [2, "news"]);
-    await broadcast(sender, ["last"]);
-    assert.deepEqual(await take(recipient, 2), ["news", "last"]);
   });
 
   test(`${entry}: a sender waits for a silent recipient until its timeout, or until that leaves`, async (t) => {

@@ -110,13 +110,3 @@ test("a tab joins after a freeze has interrupted the compilation of its WebAssem
   await freeze(page, false);
   await page.evaluate(async () => void (await globalThis.joining));
 });
-
-test("lite: a tab that has left is not taken for an older release while a lock's session lingers", async (t) => {
-  const origin = await serve(t);
-  const [left, other] = [await open(t, browser, origin), await open(t, browser, origin, "lite")];
-  await left.evaluate(() => new Promise((held) => {
-    const session = `${crypto.randomUUID()}${crypto.randomUUID()}:job`;
-    navigator.locks.request(`paxoskv-lite/app/presence/${session}`, () => new Promise(() => held()));
-  }));
-  await other.evaluate(async () => void (await (await globalThis.paxoskv.join("app")).set("key", 1)));
-});

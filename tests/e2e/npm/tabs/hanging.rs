@@ -382,19 +382,14 @@ fn a_dialog_in_one_of_two_tabs_stalls_puts_for_a_few_pings() {
     assert_eq!(one.run("return window.held"), true);
 }
 
-/// The first tab acts like one of an older release.
+/// Such a tab replies to no pings, which must not count as hanging.
 #[test]
-fn a_tab_that_knows_no_pings_keeps_its_seats() {
+fn a_tab_with_a_fixed_seat_keeps_it() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [one, two] = browser.tabs::<2>(&site);
-    one.run(
-        "const [request, renamed] = [navigator.locks.request, (name) => name.replace('/pings', '/unknown')];
-         navigator.locks.request = (name, ...rest) => request.call(navigator.locks, renamed(name), ...rest);
-         BroadcastChannel = class extends BroadcastChannel { constructor(name) { super(renamed(name)); } }",
-    );
-    one.join("demo", json!({}));
-    one.up(3);
-    two.join("demo", json!({}));
+    one.join("demo", json!({ "clusterSize": 1, "seat": 1 }));
+    one.up(1);
+    two.join("demo", json!({ "clusterSize": 1 }));
     let is_stolen = two.run(
         "let count = 0;
          (window.pings = new BroadcastChannel('paxoskv/demo/pings')).onmessage = ({ data }) => (count += data === 'ping');
