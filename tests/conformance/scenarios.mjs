@@ -13,7 +13,7 @@ const TOKEN = /"(?:[^"\\]|\\.)*"|([$\w]+):|(>?\$\w+|\b_\b)|(\.\.\.)/g;
 
 /** How many arguments precede the options, if not one. */
 const ARITY = {
-  ...{ session: 0, openSession: 0, locks: 0, query: 0, status: 0, statuses: 0, upgrade: 0, finishUpgrade: 0 },
+  ...{ session: 0, openSession: 0, locks: 0, query: 0, status: 0, statuses: 0, releases: 0 },
   ...{ put: 2, set: 2, swap: 3, updates: 2, campaign: 2, register: 2, barrier: 2, send: 2, call: 2, callLeader: 2 },
 };
 

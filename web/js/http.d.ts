@@ -141,10 +141,7 @@ export interface LockOptions extends HoldOptions {
   by?: string | undefined;
   /** Defaults to `"exclusive"`. */
   mode?: "exclusive" | "shared" | undefined;
-  /**
-   * Lets up to this many hold the lock at once, in order of arrival. Excludes `steal` and `mode: "shared"`. Above 1,
-   * it rejects with `Unsupported` until the cluster has finished its upgrade.
-   */
+  /** Lets up to this many hold the lock at once, in order of arrival. Excludes `steal` and `mode: "shared"`. */
   limit?: number | undefined;
   /** Calls the task with `null` instead of waiting. */
   ifAvailable?: boolean | undefined;

@@ -11,10 +11,7 @@ const STATUSES = {
   ...{ InvalidArgument: [1, 2], TooLarge: [2], Absent: [3], Conflict: [6] },
   ...{ NoQuorum: [4], Timeout: [4], LeaseEnded: [5] },
 };
-const COMMANDS = {
-  ...{ createBucket: ["bucket", "create"], dropBucket: ["bucket", "drop"], watchPrefix: ["watch"] },
-  finishUpgrade: ["upgrade", "--finish"],
-};
+const COMMANDS = { createBucket: ["bucket", "create"], dropBucket: ["bucket", "drop"], watchPrefix: ["watch"] };
 const DURATIONS = ["timeout", "expiresIn", "until", "ttl"];
 
 const kebab = (name) => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);

@@ -6,7 +6,7 @@ import { tagOf } from "./realms.js";
 
 /** The calls that get the default, by the position of their options. Those that wait for another member are missing. */
 const CLUSTER = [
-  "locks query status openSession upgrade finishUpgrade",
+  "locks query status openSession releases",
   "get erase erasePrefix expiry owner keys createBucket dropBucket lock whereis broadcast replace resize " +
     "resumeSession renewSession endSession",
   "put set update register send call",

@@ -137,7 +137,7 @@ class Client {
 lacking(Client.prototype, {
   calls: [
     ..."owner createBucket dropBucket query barrier register whereis monitor send call".split(" "),
-    ..."replace resize upgrade finishUpgrade".split(" "),
+    ..."replace resize releases".split(" "),
   ],
   iterations: ["locks", "messages", "statuses"],
 });

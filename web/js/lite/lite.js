@@ -27,7 +27,7 @@ export { PaxosError };
 /** The methods that only the full builds have. */
 const MISSING =
   "keys watchPrefix erasePrefix expiry owner createBucket dropBucket locks query barrier register whereis monitor " +
-  "openSession resumeSession renewSession endSession replace resize upgrade finishUpgrade status statuses";
+  "openSession resumeSession renewSession endSession replace resize releases status statuses";
 
 export async function join(name, options) {
   const limits = known(options, "timeout defaultTimeout transport throwOnLeave rejoin onCleared");

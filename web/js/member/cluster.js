@@ -317,12 +317,10 @@ export class Cluster extends Handle {
     }
   }
 
-  async upgrade(options) {
-    return upgrade(this.#tab, false, read("upgrade", options, TIMED));
-  }
-
-  async finishUpgrade(options) {
-    return upgrade(this.#tab, true, read("finishUpgrade", options, TIMED));
+  async releases(options) {
+    const [limits, tab] = [read("releases", options, TIMED), this.#tab];
+    const seats = await timed(tab, limits, (core, left) => core.releases(left));
+    return tab.show({ seats }, tab.node).seats;
   }
 
   async status(options) {
@@ -350,11 +348,6 @@ export class Cluster extends Handle {
     this.#tab.leave();
     await this.#tab.closed;
   }
-}
-
-/** Reads the state of the upgrade, or finishes it. Both can be repeated. */
-async function upgrade(tab, finishes, limits) {
-  return tab.show(await timed(tab, limits, (core, left) => core.upgrade(finishes, left)), tab.node);
 }
 
 /** Where one seat decides alone, the new ones have to know all keys before the change. So this tab takes them, and waits a while for them. */

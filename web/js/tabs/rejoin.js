@@ -12,8 +12,7 @@ import { always, forward, handleOf, versionOf } from "./rejoin_handle.js";
 
 /** Calls that have no effect, or the same one when they are repeated. */
 const REPEATABLE =
-  "expiry owner whereis query status upgrade finishUpgrade monitor barrier register openSession resumeSession " +
-  "renewSession";
+  "expiry owner whereis query status releases monitor barrier register openSession resumeSession renewSession";
 const OTHERS = "erasePrefix createBucket dropBucket endSession replace resize";
 
 /** @param {Membership} membership */

@@ -2,12 +2,12 @@ import type { ErrorCode } from "./errors.js";
 import type { Presence } from "./presence.js";
 import type { Resets } from "./reset.js";
 import type { Handler, LeaderCallOptions, ServeOptions } from "./serve.js";
-import type { Status, Upgrade } from "./status.js";
+import type { SeatRelease, Status } from "./status.js";
 
 export type { ErrorCode };
 export type { ListedMember, Member, Presence } from "./presence.js";
 export type { Handler, LeaderCallOptions, Leading, ServeOptions } from "./serve.js";
-export type { SeatRelease, SeatState, SeatStatus, Status, Upgrade } from "./status.js";
+export type { SeatRelease, SeatState, SeatStatus, Status } from "./status.js";
 
 /** A key: any value that can be put; most are strings. */
 export type Key = unknown;
@@ -362,8 +362,8 @@ export interface LockOptions extends HoldOptions {
   mode?: "exclusive" | "shared" | undefined;
   /**
    * Lets up to this many hold the lock at once, in order of arrival. A request waits until it fits the lowest limit
-   * among its own and those of the earlier requests. Above 1, holders have the `mode` `"shared"`, and all but the
-   * tabs' own queue need a finished upgrade. Not together with `steal`, nor with `mode: "shared"`.
+   * among its own and those of the earlier requests. Above 1, holders have the `mode` `"shared"`. Not together
+   * with `steal`, nor with `mode: "shared"`.
    */
   limit?: number | undefined;
   /** Do not wait: where another has the lock, the task is called with `null`. */
@@ -576,13 +576,8 @@ export interface Cluster extends Disposes {
    * `InvalidArgument` where the seats that would be up are no quorum of the new size, or where native nodes are to grow without a spare.
    */
   resize(seats: number, options?: TimedOptions): Promise<void>;
-  /** The release of each seat, and whether the upgrade to this one is finished. It needs no quorum. */
-  upgrade(options?: TimedOptions): Promise<Upgrade>;
-  /**
-   * Enables the features that the previous release lacks, such as locks with a `limit`. **Seats of that release are
-   * refused from then on.** `Unsupported` if a seat runs it, or is down. New clusters start finished.
-   */
-  finishUpgrade(options?: TimedOptions): Promise<Upgrade>;
+  /** The release of each seat and spare, in the order of the status. It needs no quorum. */
+  releases(options?: TimedOptions): Promise<SeatRelease[]>;
   /** The state of the cluster, as this tab's seat knows it, or for an observer as another seat knows it. */
   status(options?: TimedOptions): Promise<Status>;
   /** The state of the cluster as this tab knows it, now and as it changes. Ends when the tab has left. */

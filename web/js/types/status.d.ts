@@ -44,18 +44,6 @@ export interface Status {
 export interface SeatRelease {
   seat: number;
   state: SeatState;
-  /** Such as `"0.1.1"`; `undefined` if the seat is empty or down. */
+  /** Such as `"0.2.0"`; `undefined` if the seat is empty or down. */
   version: string | undefined;
-  /** Whether the seat is known to have all features of this release. */
-  upgraded: boolean;
-}
-
-/** How far the upgrade to this release has got. */
-export interface Upgrade {
-  /** Whether the features that the previous release lacks are enabled. The cluster can then not be downgraded. */
-  finished: boolean;
-  /** All seats and spares, in the order of the status. */
-  seats: SeatRelease[];
-  /** The IDs of up to 100 clients of an earlier release that are linked to the reporting seat. */
-  oldClients: string[];
 }

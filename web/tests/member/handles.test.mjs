@@ -44,6 +44,15 @@ test("values, options and handles may be in Vue's state", async (t) => {
   assert.equal(await cluster.get("key"), undefined);
 });
 
+test("releases lists each seat with its version", async (t) => {
+  const { version } = createRequire(import.meta.url)("../../pkg/package.json");
+  for (const rejoin of [false, true]) {
+    const cluster = await open(t, { rejoin });
+    await cluster.put("key", 1);
+    assert.deepEqual(await cluster.releases(), [{ seat: 1, state: "self", version }]);
+  }
+});
+
 test("a null option counts as missing", async (t) => {
   const nulls = (names) => Object.fromEntries(names.split(" ").map((name) => [name, null]));
   const cluster = await open(t, nulls("ws secret seat ticket data timeout signal"));

@@ -8,7 +8,7 @@ use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, TryStreamExt};
 use paxoskv_core::recipes::Holding;
 use paxoskv_core::{
-    BucketKind, Cluster, Error, Generation, Key, Keys, Loss, Put, Session, SessionId, Upgrade, Value, Watched,
+    BucketKind, Cluster, Error, Generation, Key, Keys, Loss, Put, Session, SessionId, Value, Watched,
 };
 use serde_json::{Value as Json, json};
 
@@ -327,14 +327,10 @@ async fn request_once(call: &Call<'_>) -> Result<Json, Error> {
         "status" => objects::status(&timed!(call, cluster.status()).await?),
         "replace" => timed!(call, cluster.replace(number(0))).await.map(Json::from)?,
         "resize" => timed!(call, cluster.resize(number(0))).await.map(Json::from)?,
-        "upgrade" => describe_upgrade(&timed!(call, cluster.upgrade()).await?),
-        "finishUpgrade" => describe_upgrade(&timed!(call, cluster.finish_upgrade()).await?),
+        "releases" => {
+            let seats = timed!(call, cluster.releases()).await?;
+            seats.iter().map(|of| json!({ "seat": of.seat.get(), "version": of.version })).collect()
+        }
         other => panic!("the Rust adapter has no method {other}"),
     })
-}
-
-fn describe_upgrade(upgrade: &Upgrade) -> Json {
-    let seats =
-        upgrade.seats.iter().map(|seat| json!({ "version": seat.version, "upgraded": seat.is_upgraded }));
-    json!({ "finished": upgrade.is_finished, "seats": seats.collect::<Json>() })
 }

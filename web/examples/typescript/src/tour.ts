@@ -122,7 +122,7 @@ export async function recipes(cluster: Cluster, signal: AbortSignal): Promise<nu
   await election.resign();
 
   const token: number = await cluster.barrier("start", 3, { signal });
-  if (!(await cluster.upgrade()).finished) console.log((await cluster.finishUpgrade()).oldClients);
+  for (const { seat, version } of await cluster.releases()) console.log(seat, version ?? "unknown");
   await cluster.lock("downloads", { limit: 3 }, (held) => held.fencingToken);
   const registered = await cluster.register("anna", { at: 1 });
   console.log(registered?.session, (await cluster.whereis<{ at: number }>("anna"))?.value.at);
