@@ -1,65 +1,22 @@
-// The option `defaultTimeout`. It is added to the options of a call, so the call behaves as if it had named it.
+// The option `defaultTimeout`. Each entry applies it where it reads a call's options, so only the exceptions are named.
 //
 // The package's own calls through a handle pass `timeout: Infinity` where the default must not apply.
 
-import { tagOf } from "./realms.js";
+/** The calls that always wait for other members. */
+const WAITS = ["barrier", "campaign", "monitor", "ready", "recover"];
 
-/** The calls that get the default, by the position of their options. Those that wait for another member are missing. */
-const CLUSTER = [
-  "locks query status openSession releases",
-  "get erase erasePrefix expiry owner keys createBucket dropBucket lock whereis broadcast replace resize " +
-    "resumeSession renewSession endSession",
-  "put set update register send call",
-  "swap",
-];
-const ELECTION = ["leader", "call"];
-const PRESENCE = ["list", "set"];
+/** @typedef {{ timeout?: number | null, wait?: unknown, ifAvailable?: unknown, steal?: unknown }} Options */
 
-/**
- * Invalid options stay as they are, for the call to report.
- *
- * @type {(name: string, options: any, timeout: number) => unknown}
- */
-function withTimeout(name, options, timeout) {
-  const waits = name === "lock" ? !options?.ifAvailable && !options?.steal : name === "get" && options?.wait;
-  if (waits || (options?.timeout ?? null) !== null || tagOf(options ?? {}) !== "Object") return options;
-  return { __proto__: options ?? {}, ...options, timeout };
-}
-
-/** @type {(target: object, name: string, value: unknown) => void} */
-const define = (target, name, value) =>
-  void Object.defineProperty(target, name, { value, writable: true, configurable: true });
-
-/** @type {(handle: any, calls: string[], timeout: number, target?: object) => any} */
-function wrap(handle, calls, timeout, target = handle) {
-  calls.forEach((names, at) => {
-    for (const name of names.split(" ")) {
-      const method = handle[name];
-      if (!method) continue;
-      define(target, name, (/** @type {unknown[]} */ ...given) => {
-        given[at] = withTimeout(name, given[at], timeout);
-        return method.apply(handle, given);
-      });
-    }
-  });
-  return target;
+/** @type {(method: string, options: Options) => unknown} */
+function waits(method, { wait, ifAvailable, steal }) {
+  if (method === "lock") return !ifAvailable && !steal;
+  return method === "get" ? wait : WAITS.includes(method);
 }
 
 /**
- * Makes the calls of a new cluster handle, of any entry point, use a default timeout.
+ * A call's own timeout, or else the default if that applies to it. All are in milliseconds.
  *
- * @template {object} T
- * @param {T} cluster
- * @param {number | undefined} timeout In milliseconds.
- * @returns {T} The same handle.
+ * @type {(method: string, options: Options | null | undefined, defaultTimeout?: number) => number | undefined}
  */
-export function withDefaultTimeout(cluster, timeout) {
-  if (!timeout) return cluster;
-  const { election, presence } = Object(cluster);
-  const electionOf = (/** @type {unknown[]} */ ...given) => wrap(election.apply(cluster, given), ELECTION, timeout);
-  define(cluster, "election", electionOf);
-  // Clusters without presence share one object.
-  const own = presence && wrap(presence, PRESENCE, timeout, { watch: presence.watch.bind(presence) });
-  if (own) define(cluster, "presence", own);
-  return wrap(cluster, CLUSTER, timeout);
-}
+export const timeoutOf = (method, options, defaultTimeout) =>
+  options?.timeout ?? (waits(method, options ?? {}) ? undefined : defaultTimeout);

@@ -1,6 +1,5 @@
 // The module "paxoskv/http": a client for the nodes' HTTP API. It does not join the cluster and needs no WebAssembly.
 
-import { withDefaultTimeout } from "../common/default_timeout.js";
 import { DISPOSE } from "../common/dispose.js";
 import { PaxosError } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
@@ -11,7 +10,7 @@ import { erase, erasePrefix, get, put, swap, update } from "./keys.js";
 import { keys } from "./listing.js";
 import { election, lock } from "./locks.js";
 import { Nodes } from "./nodes.js";
-import { lacking, misplaced, read, readPrefix } from "./options.js";
+import { lacking, misplaced, read, readCall, readPrefix } from "./options.js";
 import { invalid } from "./request.js";
 import { end, idOf, open, renew, resume } from "./session.js";
 import { SharedSocket } from "./socket.js";
@@ -33,7 +32,10 @@ class Client {
     const checked = read("connect", options, options?.strict === true);
     this.#nodes = new Nodes(addresses, checked);
     this.#socket = new SharedSocket(this.#nodes);
-    withDefaultTimeout(this, checked.defaultTimeout);
+  }
+
+  #read(method, options) {
+    return readCall(this.#nodes, method, options);
   }
 
   get session() {
@@ -41,55 +43,55 @@ class Client {
   }
 
   async put(key, value, options) {
-    return put(this.#nodes, key, value, read("put", options, this.#nodes.strict));
+    return put(this.#nodes, key, value, this.#read("put", options));
   }
 
   async set(key, value, options) {
-    return put(this.#nodes, key, value, read("set", options), { set: true });
+    return put(this.#nodes, key, value, this.#read("set", options), { set: true });
   }
 
   async swap(key, version, value, options) {
-    return swap(this.#nodes, key, version, value, read("swap", options));
+    return swap(this.#nodes, key, version, value, this.#read("swap", options));
   }
 
   async update(key, change, options) {
-    return update(this.#nodes, key, change, read("update", options));
+    return update(this.#nodes, key, change, this.#read("update", options));
   }
 
   async get(key, options) {
-    return get(this.#nodes, key, read("get", options, this.#nodes.strict));
+    return get(this.#nodes, key, this.#read("get", options));
   }
 
   async expiry(key, options) {
-    return readExpiry(this.#nodes, key, read("expiry", options));
+    return readExpiry(this.#nodes, key, this.#read("expiry", options));
   }
 
   async erase(key, options) {
-    return erase(this.#nodes, key, read("erase", options, this.#nodes.strict));
+    return erase(this.#nodes, key, this.#read("erase", options));
   }
 
   async erasePrefix(prefix, options) {
-    return erasePrefix(this.#nodes, prefix, read("erasePrefix", options));
+    return erasePrefix(this.#nodes, prefix, this.#read("erasePrefix", options));
   }
 
   keys(prefix, options) {
-    return keys(this.#nodes, readPrefix(prefix), read("keys", options, this.#nodes.strict));
+    return keys(this.#nodes, readPrefix(prefix), this.#read("keys", options));
   }
 
   watch(key, options) {
     const subject = { key: this.#nodes.codec.key(key) };
-    return new Watch(this.#nodes, this.#socket, subject, read("watch", options, this.#nodes.strict)).states;
+    return new Watch(this.#nodes, this.#socket, subject, this.#read("watch", options)).states;
   }
 
   watchPrefix(prefix, options) {
     const subject = { prefix: readPrefix(prefix) };
-    return new Watch(this.#nodes, this.#socket, subject, read("watchPrefix", options, this.#nodes.strict)).states;
+    return new Watch(this.#nodes, this.#socket, subject, this.#read("watchPrefix", options)).states;
   }
 
   async lock(name, options, task) {
     misplaced(this.#nodes.strict, task, "lock takes its options before the function");
     if (typeof options === "function") [options, task] = [{}, options];
-    return lock(this.#nodes, name, read("lock", options, this.#nodes.strict), task);
+    return lock(this.#nodes, name, this.#read("lock", options), task);
   }
 
   election(name, options) {
@@ -98,23 +100,23 @@ class Client {
   }
 
   async openSession(options) {
-    return open(this.#nodes, read("openSession", options));
+    return open(this.#nodes, this.#read("openSession", options));
   }
 
   async resumeSession(session, options) {
-    return resume(this.#nodes, idOf(session), read("resumeSession", options));
+    return resume(this.#nodes, idOf(session), this.#read("resumeSession", options));
   }
 
   async renewSession(session, options) {
-    return (await renew(this.#nodes, idOf(session), read("renewSession", options))).ttl;
+    return (await renew(this.#nodes, idOf(session), this.#read("renewSession", options))).ttl;
   }
 
   async endSession(session, options) {
-    return end(this.#nodes, idOf(session), read("endSession", options));
+    return end(this.#nodes, idOf(session), this.#read("endSession", options));
   }
 
   async status(options) {
-    return call(this.#nodes, { method: "GET", path: "/v1/status" }, read("status", options, this.#nodes.strict));
+    return call(this.#nodes, { method: "GET", path: "/v1/status" }, this.#read("status", options));
   }
 
   async leave(options) {

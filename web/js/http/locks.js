@@ -10,7 +10,7 @@ import { Outage, inClaimSession } from "./claim_session.js";
 import { LONGEST_KEPT_ALIVE, sendKeptAlive } from "./keep_alive.js";
 import { RETRY } from "./nodes.js";
 import { age } from "./opener.js";
-import { complain, ignore, lacking, read } from "./options.js";
+import { complain, ignore, lacking, readCall } from "./options.js";
 import { HttpError, either, ignoreAbsent, invalid, query, time } from "./request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./session.js";
 import { POLL_PAUSE, Place, waitOrPoll } from "./waiting.js";
@@ -313,12 +313,13 @@ export function election(nodes, name) {
   /** @type {import("../http.js").Election} */
   const methods = {
     async campaign(value, options) {
-      won = (await acquire(nodes, { ...claim, body: nodes.codec.value(value) }, read("campaign", options))).held;
+      const body = nodes.codec.value(value);
+      won = (await acquire(nodes, { ...claim, body }, readCall(nodes, "campaign", options))).held;
       return won;
     },
     async leader(options) {
       const { path, parameters } = claim;
-      return call(nodes, { method: "GET", path, parameters }, read("leader", options)).catch(ignoreAbsent);
+      return call(nodes, { method: "GET", path, parameters }, readCall(nodes, "leader", options)).catch(ignoreAbsent);
     },
     /** @param {unknown} [options] */
     async resign(options) {

@@ -57,15 +57,16 @@ export class Nodes {
 
   /**
    * @param {readonly string[]} addresses
-   * @param {{ pass?: string, typed?: boolean, throwOnLeave?: boolean, strict?: boolean }} options
+   * @param {import("./options.js").Options} options
    */
-  constructor(addresses, { pass, typed = false, throwOnLeave = false, strict = false }) {
+  constructor(addresses, { pass, typed = false, throwOnLeave = false, strict = false, defaultTimeout }) {
     this.#addresses = addresses.map((address) => address.replace(/\/$/, ""));
     this.#contacts = addresses.map(() => new Contact());
     this.pass = pass?.trim();
     this.#headers = this.pass ? { authorization: `Bearer ${this.pass}` } : {};
     this.throwOnLeave = throwOnLeave;
     this.strict = strict;
+    this.defaultTimeout = defaultTimeout;
     this.codec = new Codec(typed);
     this.identity = new Identity(addresses.length === 1);
   }

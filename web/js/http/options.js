@@ -1,5 +1,6 @@
 // The options of "paxoskv/http", and its refusal of methods that only members of a cluster have.
 
+import { timeoutOf } from "../common/default_timeout.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { isA } from "../common/realms.js";
 import { warn } from "../common/warn.js";
@@ -202,6 +203,16 @@ export function read(method, given, strict = false) {
     options[name] = checked ?? undefined;
   }
   return options;
+}
+
+/**
+ * Like `read`, with the client's `strict` and `defaultTimeout`.
+ *
+ * @type {(nodes: import("./nodes.js").Nodes, method: keyof typeof OPTIONS, given: unknown) => Options}
+ */
+export function readCall(nodes, method, given) {
+  const options = read(method, given, nodes.strict);
+  return { ...options, timeout: timeoutOf(method, options, nodes.defaultTimeout) };
 }
 
 /** @param {unknown} given */

@@ -2,7 +2,7 @@
 // their transactions. So IndexedDB decides, and Web Locks say who holds what, and which tabs are alive.
 
 import { UNSUPPORTED, noOptions } from "./warnings.js";
-import { withDefaultTimeout } from "../common/default_timeout.js";
+import { timeoutOf } from "../common/default_timeout.js";
 import { DISPOSE } from "../common/dispose.js";
 import { Drain } from "../common/drain.js";
 import { known } from "./options.js";
@@ -39,7 +39,7 @@ export async function join(name, options) {
   const membership = new Membership(scope, limits);
   await membership.join(limits);
   warnIfMixed(name, `paxoskv/${name}/node/`).catch(ignore);
-  return withDefaultTimeout(new Cluster(name, membership), limits.defaultTimeout);
+  return new Cluster(name, membership, limits.defaultTimeout);
 }
 
 function text(value, what) {
@@ -76,26 +76,34 @@ const ends = new WeakMap();
 class Cluster {
   #membership;
   #presence;
+  #defaultTimeout;
   #drain = new Drain();
   /** The signals of the updates that take their own turns. */
   #retries = new WeakSet();
   /** Keeps Vue from wrapping it in a proxy, through which private fields cannot be read. */
   [Symbol.toStringTag] = "Cluster";
 
-  constructor(name, membership) {
+  constructor(name, membership, defaultTimeout) {
     this.name = name;
     this.#membership = membership;
+    this.#defaultTimeout = defaultTimeout;
     this.closed = aborted(membership.over);
     this.#presence = new TabPresence({
       scope: this.#tab.scope,
       memberId: crypto.randomUUID(),
       leaving: membership.over,
       address: () => membership.call({}, async () => this.#register(), true),
-      call: (options, work) => membership.call(known(options), work, true),
+      call: (options, work) => membership.call(this.#known("presence", options), work, true),
       iterate: (options, generate) => membership.iterate(known(options, "onQuorum").signal, generate),
     });
     this.presence = this.#presence.handle;
     bindMethods(this);
+  }
+
+  /** The checked options of a call that takes a `timeout`. */
+  #known(method, options, names, report) {
+    const checked = known(options, names, report);
+    return { ...checked, timeout: timeoutOf(method, checked, this.#defaultTimeout) };
   }
 
   #register() {
@@ -191,11 +199,12 @@ class Cluster {
   }
 
   async put(key, value, options) {
-    return this.#write(key, value, known(options, "timeout expiresIn session erasable mutable"));
+    return this.#write(key, value, this.#known("put", options, "timeout expiresIn session erasable mutable"));
   }
 
   async set(key, value, options) {
-    return this.#write(key, value, { ...known(options, "timeout expiresIn session"), mutable: true }, true);
+    const checked = this.#known("set", options, "timeout expiresIn session");
+    return this.#write(key, value, { ...checked, mutable: true }, true);
   }
 
   #write(key, value, { erasable, mutable, expiresIn, session, ...limits }, overwrites) {
@@ -247,14 +256,14 @@ class Cluster {
 
   async swap(key, version, value, options) {
     const [id, expected, copy] = [idOf(key), versionOf(version, "version"), copied(value)];
-    return this.#change(id, known(options), () => this.#revise(id, expected, { value: copy }));
+    return this.#change(id, this.#known("swap", options), () => this.#revise(id, expected, { value: copy }));
   }
 
   async update(given, change, options) {
     const id = idOf(given);
     const [, key] = id;
     if (typeof change !== "function") throw invalid("update: expected a function");
-    const checked = known(options, "timeout expiresIn session");
+    const checked = this.#known("update", options, "timeout expiresIn session");
     return this.#membership.call(checked, async (signal) => {
       // The signal covers the timeout of all steps.
       const step = { timeout: Infinity, signal };
@@ -277,7 +286,7 @@ class Cluster {
   }
 
   async get(key, options) {
-    const { wait, ...limits } = known(options, "timeout wait");
+    const { wait, ...limits } = this.#known("get", options, "timeout wait");
     return this.#get(idOf(key), limits, wait);
   }
 
@@ -288,7 +297,7 @@ class Cluster {
   }
 
   async erase(key, options) {
-    const { ifVersion, ...limits } = known(options, "timeout ifVersion");
+    const { ifVersion, ...limits } = this.#known("erase", options, "timeout ifVersion");
     // The result of a get that found nothing must not make the erase unconditional.
     const version = options && "ifVersion" in options ? versionOf(ifVersion, "options.ifVersion") : undefined;
     const id = idOf(key);
@@ -308,7 +317,7 @@ class Cluster {
     if (task === undefined) [options, task] = [undefined, options];
     // Web Locks cannot count their holders.
     if (options?.limit) throw new PaxosError("Unsupported", `limit: ${UNSUPPORTED}`);
-    const { by = true, ...how } = known(options, "timeout steal mode ifAvailable by");
+    const { by = true, ...how } = this.#known("lock", options, "timeout steal mode ifAvailable by");
     const id = ["lock", text(name, "name")];
     if (how.steal && (how.ifAvailable || how.mode === "shared")) {
       throw invalid('options.steal: cannot be used with ifAvailable or mode: "shared"');
@@ -402,7 +411,7 @@ class Cluster {
     const id = ["election", text(name, "name")];
     let office;
     const campaign = async (value, options) => {
-      const [copy, how] = [copied(value), known(options, "timeout steal")];
+      const [copy, how] = [copied(value), this.#known("campaign", options, "timeout steal")];
       return (office = (await this.#acquire(`the leadership of "${name}"`, id, copy, how)).held);
     };
     const server = new Server({
@@ -417,10 +426,10 @@ class Cluster {
       campaign: (value, options) => server.adopt(campaign(value, options)),
       serve: (handler, options) => server.serve(handler, known(options, "value concurrent onLead work")),
       resign: async (options) => office?.release(options),
-      leader: async (options) => this.#get(id, known(options, "timeout", warn)),
+      leader: async (options) => this.#get(id, this.#known("leader", options, "timeout", warn)),
       observe: (options) => this.#states(id, options),
       call: async (request, options) => {
-        const [limits, copy] = [known(options, "timeout retry"), copied(request)];
+        const [limits, copy] = [this.#known("call", options, "timeout retry"), copied(request)];
         return this.#membership.call(limits, (over) => this.#ask(id, copy, limits.retry, over), limits.retry);
       },
     };
@@ -445,7 +454,7 @@ class Cluster {
   }
 
   async #send(to, message, asks, options) {
-    const [copy, limits] = [copied(message), known(options)];
+    const [copy, limits] = [copied(message), this.#known(asks ? "call" : "send", options)];
     return this.#membership.call(limits, async (over) => {
       const address = await addressOf(to, "to");
       const lost = (signal) => Promise.race([this.#tab.gone(tabOf(address), signal), aborted(over, signal)]);
@@ -464,7 +473,7 @@ class Cluster {
   }
 
   async broadcast(value, options) {
-    const [data, { signal, timeout }] = [copied(value), known(options)];
+    const [data, { signal, timeout }] = [copied(value), this.#known("broadcast", options)];
     const post = (over) =>
       this.#tab.broadcasts.post({ from: this.#tab.id, data }, { signal: over, timeout }, {
         others: () => this.#presence.others(),

@@ -12,11 +12,12 @@ import { Drain } from "../common/drain.js";
 import { encode } from "../common/encode.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
-import { count, read, seatNumber, sessionId, text, version } from "../common/options.js";
+import { count, seatNumber, sessionId, text, version } from "../common/options.js";
 import { Server, callLeader } from "../common/serve.js";
 import { anySignal } from "../common/signals.js";
 import { MIXED_TTL, mixesTtl } from "../common/update.js";
 import { unlessAborted } from "../common/waiting.js";
+import { readCall } from "./call_options.js";
 import { retryOverloaded, timed } from "./calls.js";
 import { erasePrefix } from "./erase_prefix.js";
 import { readExpiry } from "./expiry.js";
@@ -83,6 +84,10 @@ export class Cluster extends Handle {
     bindMethods(this);
   }
 
+  #read(method, options, names) {
+    return readCall(this.#tab, method, options, names);
+  }
+
   get name() {
     return this.#tab.plan.name;
   }
@@ -96,7 +101,7 @@ export class Cluster extends Handle {
   }
 
   async put(key, value, options) {
-    const checked = read("put", options, `erasable mutable ${LEASED}`);
+    const checked = this.#read("put", options, `erasable mutable ${LEASED}`);
     if (checked.mutable && checked.erasable === false) {
       throw invalid("options.erasable: mutable keys are always erasable");
     }
@@ -109,11 +114,11 @@ export class Cluster extends Handle {
 
   async swap(key, expected, value, options) {
     const [bytes, current] = [keyOf(key), version(expected, "version")];
-    return swap(this.#tab, bytes, current, value, read("swap", options, `${SLIDING} ${KEY}`));
+    return swap(this.#tab, bytes, current, value, this.#read("swap", options, `${SLIDING} ${KEY}`));
   }
 
   async update(key, change, options) {
-    const [bytes, checked] = [keyOf(key), read("update", options, `${SLIDING} ${LEASED}`)];
+    const [bytes, checked] = [keyOf(key), this.#read("update", options, `${SLIDING} ${LEASED}`)];
     // A promise of a session is awaited only if the key is vacant.
     checked.session?.catch?.(ignore);
     if (mixesTtl(checked)) throw invalid(MIXED_TTL);
@@ -144,13 +149,13 @@ export class Cluster extends Handle {
   }
 
   async get(key, options) {
-    const { bucket, local = false, wait = false, ...limits } = read("get", options, `local wait ${KEY}`);
+    const { bucket, local = false, wait = false, ...limits } = this.#read("get", options, `local wait ${KEY}`);
     const bytes = keyOf(key);
     return timed(this.#tab, limits, (core, left) => core.get(bucket, bytes, local, wait, left));
   }
 
   async erase(key, options) {
-    const { bucket, timeout, signal } = read("erase", options, `ifVersion ${KEY}`);
+    const { bucket, timeout, signal } = this.#read("erase", options, `ifVersion ${KEY}`);
     // The result of a get that found nothing must not make the erase unconditional.
     if (options && "ifVersion" in options) {
       const { generation, revision } = version(options.ifVersion, "options.ifVersion");
@@ -162,42 +167,42 @@ export class Cluster extends Handle {
   }
 
   async erasePrefix(prefix, options) {
-    return erasePrefix(this, text(prefix, "prefix"), read("erasePrefix", options, KEY));
+    return erasePrefix(this, text(prefix, "prefix"), this.#read("erasePrefix", options, KEY));
   }
 
   async expiry(key, options) {
-    return readExpiry(this.#tab, keyOf(key), read("expiry", options, KEY));
+    return readExpiry(this.#tab, keyOf(key), this.#read("expiry", options, KEY));
   }
 
   async owner(key, options) {
-    const { bucket, ...limits } = read("owner", options, KEY);
+    const { bucket, ...limits } = this.#read("owner", options, KEY);
     const bytes = keyOf(key);
     return timed(this.#tab, limits, (core, left) => core.owner(bucket, bytes, left));
   }
 
   keys(prefix, options) {
-    const { bucket, ...limits } = readListOptions("keys", options, KEY);
+    const { bucket, ...limits } = readListOptions(this.#tab, "keys", options, KEY);
     return listing(this.#tab, limits, (core, ...how) => core.keys(bucket, text(prefix ?? "", "prefix"), ...how));
   }
 
   watch(key, options) {
-    const { bucket, from, ...rest } = read("watch", options, `bucket from ${WATCH}`);
+    const { bucket, from, ...rest } = this.#read("watch", options, `bucket from ${WATCH}`);
     return watch(this.#tab, (core) => core.watch(bucket, keyOf(key), from), rest);
   }
 
   watchPrefix(prefix, options) {
-    const { bucket, onReset, ...rest } = read("watchPrefix", options, `bucket onReset ${WATCH}`);
+    const { bucket, onReset, ...rest } = this.#read("watchPrefix", options, `bucket onReset ${WATCH}`);
     const items = watch(this.#tab, (core) => core.watchPrefix(bucket, text(prefix ?? "", "prefix"), !!onReset), rest);
     return onReset ? withReset(items, onReset) : items;
   }
 
   async createBucket(name, options) {
-    const { droppable = false, ...limits } = read("createBucket", options, `droppable ${TIMED}`);
+    const { droppable = false, ...limits } = this.#read("createBucket", options, `droppable ${TIMED}`);
     return timed(this.#tab, limits, (core, left) => core.createBucket(text(name, "name"), droppable, left));
   }
 
   async dropBucket(name, options) {
-    const { timeout, signal } = read("dropBucket", options, TIMED);
+    const { timeout, signal } = this.#read("dropBucket", options, TIMED);
     return this.#tab.request((core) => core.dropBucket(text(name, "name"), timeout), signal);
   }
 
@@ -219,20 +224,20 @@ export class Cluster extends Handle {
   }
 
   async barrier(name, parties, options) {
-    const { expiresIn, timeout, signal } = read("barrier", options, `expiresIn ${TIMED}`);
+    const { expiresIn, timeout, signal } = this.#read("barrier", options, `expiresIn ${TIMED}`);
     const wait = (core) => core.barrier(text(name, "name"), count(parties, "parties"), timeout, expiresIn);
     return this.#tab.request(wait, signal);
   }
 
   async register(given, value, options) {
-    const [name, item, checked] = [text(given, "name"), encode(value), read("register", options, HELD)];
+    const [name, item, checked] = [text(given, "name"), encode(value), this.#read("register", options, HELD)];
     const take = fromCluster(this.#tab, checked, (core, timeout) => core.register(name, item, timeout));
     const wait = (signal) => hold(this.#tab, take, { ...checked, signal, value: item });
     return (await this.#tab.drain.acquire(`the name "${name}"`, checked.signal, wait))?.held;
   }
 
   async whereis(name, options) {
-    const limits = read("whereis", options, TIMED);
+    const limits = this.#read("whereis", options, TIMED);
     return timed(this.#tab, limits, (core, left) => core.whereis(text(name, "name"), left));
   }
 
@@ -241,22 +246,22 @@ export class Cluster extends Handle {
   }
 
   async openSession(options) {
-    return (await openSession(this.#tab, false, read("openSession", options, `ttl ${TIMED}`))).session;
+    return (await openSession(this.#tab, false, this.#read("openSession", options, `ttl ${TIMED}`))).session;
   }
 
   async resumeSession(session, options) {
-    const [limits, tab] = [read("resumeSession", options, TIMED), this.#tab];
+    const [limits, tab] = [this.#read("resumeSession", options, TIMED), this.#tab];
     const opened = await timed(tab, limits, (core, left) => core.resumeSession(sessionId(session), left));
     return adoptSession(tab, opened).session;
   }
 
   async renewSession(session, options) {
-    const limits = read("renewSession", options, TIMED);
+    const limits = this.#read("renewSession", options, TIMED);
     return timed(this.#tab, limits, (core, left) => core.renewSession(sessionId(session), left));
   }
 
   async endSession(session, options) {
-    const [{ timeout, signal }, tab] = [read("endSession", options, TIMED), this.#tab];
+    const [{ timeout, signal }, tab] = [this.#read("endSession", options, TIMED), this.#tab];
     markClosed(tab, sessionId(session));
     const end = (late) => tab.request((core) => core.endSession(sessionId(session)), signal, late);
     const timedOut = () => new PaxosError(tab.timedOut().code, "timed out: the session may still be ended");
@@ -270,23 +275,23 @@ export class Cluster extends Handle {
   }
 
   async monitor(session, options) {
-    const { timeout, signal } = read("monitor", options, TIMED);
+    const { timeout, signal } = this.#read("monitor", options, TIMED);
     const attempt = (left) => this.#tab.call((core) => core.monitor(sessionId(session), left), signal);
     return retryOverloaded(this.#tab, { timeout, signal }, attempt);
   }
 
   async send(to, message, options) {
-    const { timeout, signal } = read("send", options, TIMED);
+    const { timeout, signal } = this.#read("send", options, TIMED);
     return this.#tab.request((core) => core.send(sessionId(to), encode(message), timeout), signal);
   }
 
   async call(to, request, options) {
-    const { timeout, signal } = read("call", options, TIMED);
+    const { timeout, signal } = this.#read("call", options, TIMED);
     return this.#tab.request((core) => core.call(sessionId(to), encode(request), timeout), signal);
   }
 
   messages(options) {
-    return ownMessages(this.#tab, read("messages", options, "endWithSession signal"));
+    return ownMessages(this.#tab, this.#read("messages", options, "endWithSession signal"));
   }
 
   /** @returns {Promised["presence"]} */
@@ -300,12 +305,13 @@ export class Cluster extends Handle {
   }
 
   async replace(seat, options) {
-    const { with: heir, timeout, signal } = read("replace", options, `with ${TIMED}`);
+    const { with: heir, timeout, signal } = this.#read("replace", options, `with ${TIMED}`);
     return this.#tab.request((core) => core.replace(seatNumber(seat, "seat"), heir, timeout), signal);
   }
 
   async resize(given, options) {
-    const [size, { timeout, signal }, tab] = [seatNumber(given, "seats"), read("resize", options, TIMED), this.#tab];
+    const [size, tab] = [seatNumber(given, "seats"), this.#tab];
+    const { timeout, signal } = this.#read("resize", options, TIMED);
     const end = performance.now() + timeout;
     // Tabs take the new seats once these are there.
     const seats = tab.plan.anySeat ? tab.seats : undefined;
@@ -318,13 +324,13 @@ export class Cluster extends Handle {
   }
 
   async releases(options) {
-    const [limits, tab] = [read("releases", options, TIMED), this.#tab];
+    const [limits, tab] = [this.#read("releases", options, TIMED), this.#tab];
     const seats = await timed(tab, limits, (core, left) => core.releases(left));
     return tab.show({ seats }, tab.node).seats;
   }
 
   async status(options) {
-    const [{ timeout, signal }, tab] = [read("status", options, TIMED), this.#tab];
+    const [{ timeout, signal }, tab] = [this.#read("status", options, TIMED), this.#tab];
     const asked = tab.informed;
     const ask = (late) => tab.call(() => asked.core.usage(), signal, late);
     // The seat that answers for the status may be gone by the second request.
@@ -334,7 +340,7 @@ export class Cluster extends Handle {
   }
 
   statuses(options) {
-    return this.#tab.statuses(read("statuses", options, "signal").signal);
+    return this.#tab.statuses(this.#read("statuses", options, "signal").signal);
   }
 
   [DISPOSE]() {
@@ -388,16 +394,20 @@ class Election extends Handle {
     bindMethods(this, true);
   }
 
+  #read(method, options, names) {
+    return readCall(this.#tab, method, options, names);
+  }
+
   campaign(value, options) {
     return this.#server.adopt(this.#campaign(value, options));
   }
 
   serve(handler, options) {
-    return this.#server.serve(handler, read("serve", options, "value ttl concurrent onLead work signal"));
+    return this.#server.serve(handler, this.#read("serve", options, "value ttl concurrent onLead work signal"));
   }
 
   async #campaign(value, options) {
-    const [item, checked] = [encode(value), read("campaign", options, `steal ${HELD}`)];
+    const [item, checked] = [encode(value), this.#read("campaign", options, `steal ${HELD}`)];
     this.#tab.hasCampaigned = true;
     const prepare = (core, timeout) => core.campaign(this.#name, item, timeout, checked.steal ?? false);
     const take = fromCluster(this.#tab, checked, prepare);
@@ -413,12 +423,12 @@ class Election extends Handle {
   }
 
   async leader(options) {
-    const limits = read("leader", options, TIMED);
+    const limits = this.#read("leader", options, TIMED);
     return timed(this.#tab, limits, (core, left) => core.leader(this.#name, left));
   }
 
   async call(request, options) {
-    const [checked, item, tab] = [read("call", options, `retry ${TIMED}`), encode(request), this.#tab];
+    const [checked, item, tab] = [this.#read("call", options, `retry ${TIMED}`), encode(request), this.#tab];
     const ask = (name, { timeout, signal }) => tab.request((core) => core.callLeader(name, item, timeout), signal);
     const timedOut = () => tab.timedOut();
     const attempt = (timeout) => askLeader(this.#cluster, this.#name, ask, { ...checked, timeout }, timedOut);
@@ -426,6 +436,6 @@ class Election extends Handle {
   }
 
   observe(options) {
-    return watch(this.#tab, (core) => core.observe(this.#name), read("observe", options, WATCH));
+    return watch(this.#tab, (core) => core.observe(this.#name), this.#read("observe", options, WATCH));
   }
 }

@@ -1,8 +1,8 @@
 // Listings of keys and locks.
 
 import { invalid } from "../common/errors.js";
-import { read } from "../common/options.js";
 import { anySignal } from "../common/signals.js";
+import { readCall } from "./call_options.js";
 import { Iteration, retryOverloaded } from "./calls.js";
 
 /** @import { Tab } from "./tab.js" */
@@ -11,13 +11,14 @@ import { Iteration, retryOverloaded } from "./calls.js";
 /**
  * Checks the options of a method that lists.
  *
+ * @param {Tab} tab
  * @param {string} method
  * @param {unknown} options
  * @param {string} names Its other options.
  * @returns {ListOptions & { bucket: string, details?: boolean }}
  */
-export function readListOptions(method, options, names) {
-  const checked = read(method, options, `consistent local ${names}`);
+export function readListOptions(tab, method, options, names) {
+  const checked = readCall(tab, method, options, `consistent local ${names}`);
   if (checked.consistent && checked.local) throw invalid(`${method}: consistent cannot be used with local`);
   return checked;
 }

@@ -5,7 +5,8 @@ import { clock } from "../common/clock.js";
 import { encode } from "../common/encode.js";
 import { invalid } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
-import { read, text } from "../common/options.js";
+import { text } from "../common/options.js";
+import { readCall } from "./call_options.js";
 import { Iteration, retryOverloaded } from "./calls.js";
 import { fromCluster, hold } from "./held.js";
 import { listing, readListOptions } from "./listings.js";
@@ -28,7 +29,7 @@ export async function lock(tab, given, options, task) {
   if (typeof options === "function") warnAllIgnored(task, "lock takes its options before the callback");
   if (typeof options === "function") [options, task] = [undefined, options];
   if (typeof task !== "function") throw invalid("lock: expected a callback function");
-  const checked = read("lock", options, "mode limit ifAvailable steal by ttl session timeout signal");
+  const checked = readCall(tab, "lock", options, "mode limit ifAvailable steal by ttl session timeout signal");
   const { mode: asked = "exclusive", limit, ifAvailable, steal, by = true, ttl, session, ...timed } = checked;
   const tenure = ttl === undefined && session === undefined ? undefined : { ttl, session };
   if (ifAvailable && steal) throw invalid("lock: steal cannot be used with ifAvailable");
@@ -70,7 +71,8 @@ function show(tab, request, over) {
 
 /** Who holds locks. */
 export function holders(tab, options) {
-  const { timeout, signal, details = false, ...mode } = readListOptions("locks", options, "timeout signal details");
+  const checked = readListOptions(tab, "locks", options, "timeout signal details");
+  const { timeout, signal, details = false, ...mode } = checked;
   const present = (holder) => presentHolder(holder, details);
   const begin = (core, ...how) => core.locks(false, ...how);
   if (!tab.plan.queues) return listing(tab, { timeout, signal, ...mode }, begin, present);
@@ -84,7 +86,7 @@ export function holders(tab, options) {
 
 /** Who holds locks, and who waits for them. */
 export async function query(tab, options) {
-  const { timeout, signal, ...mode } = readListOptions("query", options, "timeout signal");
+  const { timeout, signal, ...mode } = readListOptions(tab, "query", options, "timeout signal");
   if (!tab.plan.queues) return retryOverloaded(tab, { timeout, signal }, (left) => queryCluster(tab, left, signal, mode));
   const { held, pending } = await listQueue(tab, timeout, signal);
   const describe = ({ name, mode, limit, session }) => ({

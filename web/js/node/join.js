@@ -3,11 +3,11 @@
 import { isMainThread } from "node:worker_threads";
 
 import { clock } from "../common/clock.js";
-import { withDefaultTimeout } from "../common/default_timeout.js";
 import { PaxosError, invalid } from "../common/errors.js";
 import { read, text } from "../common/options.js";
 import { tagOf } from "../common/realms.js";
 import { unlessAborted } from "../common/waiting.js";
+import { readCall } from "../member/call_options.js";
 import { Cluster, tabOf } from "../member/cluster.js";
 import { SIZE, makePlan } from "../member/plan.js";
 import { start } from "../member/start.js";
@@ -78,8 +78,8 @@ class Instance extends Cluster {
 
   /** @param {import("../types/cluster.js").TimedOptions} [options] */
   async ready(options) {
-    const { timeout, signal } = read("ready", options, "timeout signal");
     const [tab, host] = [tabOf(this), this.#host];
+    const { timeout, signal } = readCall(tab, "ready", options, "timeout signal");
     const late = () => new PaxosError("Timeout", `timed out waiting for ${host.waitsFor ?? "the cluster"}`);
     const isOver = () => host.isReady || tab.leaving.aborted;
     tab.leaving.throwIfAborted();
@@ -104,7 +104,8 @@ class Instance extends Cluster {
   /** @param {import("../node.js").RecoverOptions} [options] */
   async recover(options) {
     const tab = tabOf(this);
-    return recover(tab, this.#host, read("recover", options, "confirm timeout signal", KINDS)).catch(tab.fail);
+    const checked = readCall(tab, "recover", options, "confirm timeout signal", KINDS);
+    return recover(tab, this.#host, checked).catch(tab.fail);
   }
 }
 
@@ -126,7 +127,7 @@ export async function join(name, given) {
       const makeSpare = (/** @type {import("../member/tab.js").Tab} */ tab) => host.attach(tab);
       const instance = new Instance(await start({ ...plan, isSpare: true, makeSpare }, signals));
       if (typeof options.leaveOnSignal === "number") drainOnSignal(instance, options.leaveOnSignal);
-      return withDefaultTimeout(instance, options.defaultTimeout);
+      return instance;
     } catch (error) {
       await host.close();
       throw error;

@@ -128,7 +128,8 @@ async function keeps(observer, joined, seat, signal, patience) {
         // Another device came for it at the same moment. Before the cluster is founded either may get it.
         if (own?.state === "connected") {
           await pause(CERTAIN);
-          if (find((await joined.status({ signal: over })).seats, seat)?.state === "connected") return false;
+          const later = await joined.status({ timeout: Infinity, signal: over });
+          if (find(later.seats, seat)?.state === "connected") return false;
         }
       }
     } catch {
@@ -143,7 +144,7 @@ async function keeps(observer, joined, seat, signal, patience) {
 /** The store that waits for a seat, in the eyes of the cluster. Where several do, the first that came counts. */
 async function firstAt(observer, seat, signal) {
   for (;;) {
-    const { seats } = await observer.status({ signal });
+    const { seats } = await observer.status({ timeout: Infinity, signal });
     const { store } = find(seats, seat) ?? {};
     if (store) return store;
     await pause(POLL);

@@ -2,7 +2,6 @@
 
 import { randomHex } from "../browser/channel.js";
 import { clock } from "../common/clock.js";
-import { withDefaultTimeout } from "../common/default_timeout.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
 import { warnIfMixed } from "../common/mixed_entries.js";
@@ -23,11 +22,7 @@ import { TabCluster } from "./tab_cluster.js";
 /** The function `join` of one build: of its bindings, whose WebAssembly is at the address that `locate` returns. */
 export function joinWith(imported, locate) {
   const loadImported = loadOnce(() => load(imported, locate));
-  // Only the application's handle is wrapped, not the members behind it.
-  return async (name, given) => {
-    const handle = await join(name, given, warnAboutJoin);
-    return withDefaultTimeout(handle, (typeof name === "object" ? name : given)?.defaultTimeout);
-  };
+  return (name, given) => join(name, given, warnAboutJoin);
 
   async function join(name, given, warn, hasChosenSeat = false, memberId = randomHex(16)) {
     // A ticket has the name.

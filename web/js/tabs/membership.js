@@ -1,5 +1,6 @@
 // The option `rejoin`: a series of members of one cluster, each of which replaces the one before.
 
+import { timeoutOf } from "../common/default_timeout.js";
 import { DISPOSE } from "../common/dispose.js";
 import { drainTime } from "../common/drain.js";
 import { PaxosError, closed, ignore } from "../common/errors.js";
@@ -10,7 +11,7 @@ import { Changes, firstAborted } from "../common/waiting.js";
 /** @import { Cluster, Iteration } from "../types/cluster.js" */
 /** @typedef {{ cluster: Cluster, leaving: AbortSignal, dataId: string | undefined }} Member */
 /** @typedef {{ timeout?: number | undefined, signal?: AbortSignal | undefined }} Limits */
-/** @typedef {{ onCleared?: (() => unknown) | undefined, throwOnLeave?: boolean | undefined }} Options */
+/** @typedef {{ onCleared?: () => unknown, throwOnLeave?: boolean, defaultTimeout?: number }} Options */
 
 /** @param {unknown} code */
 const mayRetry = (code) => code === "Storage" || code === "Closed";
@@ -94,13 +95,14 @@ export class Membership {
    * Runs a call at the current member, or else at the next one.
    *
    * @template T
+   * @param {string} method
    * @param {any} options The call's own, which the member checks.
    * @param {(cluster: Cluster, options: any) => Promise<T>} run
    * @param {() => boolean} mayRepeat Whether the call can start again after its member has left.
    */
-  async call(options, run, mayRepeat = () => false) {
-    const { timeout, signal } = /** @type {Limits} */ (options ?? {});
-    const end = performance.now() + (timeout ?? Infinity);
+  async call(method, options, run, mayRepeat = () => false) {
+    const { signal } = /** @type {Limits} */ (options ?? {});
+    const end = performance.now() + (timeoutOf(method, options, this.#options.defaultTimeout) ?? Infinity);
     const left = () => Math.max(end - performance.now(), 0);
     for (let given = options; ; ) {
       if (this.#hasSuccessor(this.member.leaving)) {

@@ -22,7 +22,9 @@ export function forward(membership, name, mayRepeat, ownerIn = (cluster) => clus
   const at = ownerIn(membership.member.cluster)[name].length - 1;
   return (/** @type {unknown[]} */ ...given) => {
     const before = Array.from({ length: at }, (_, index) => given[index]);
-    return membership.call(given[at], (cluster, options) => ownerIn(cluster)[name](...before, options), mayRepeat);
+    /** @type {(cluster: Cluster, options: unknown) => Promise<any>} */
+    const run = (cluster, options) => ownerIn(cluster)[name](...before, options);
+    return membership.call(name, given[at], run, mayRepeat);
   };
 }
 
@@ -46,7 +48,7 @@ export function handleOf(membership) {
     name: first.cluster.name,
     closed: membership.closed,
     get session() {
-      return membership.call({}, (cluster) => cluster.session, always);
+      return membership.call("session", {}, (cluster) => cluster.session, always);
     },
     presence: presenceOf(membership),
     get: forward(membership, "get", always),
@@ -64,7 +66,7 @@ export function handleOf(membership) {
       if (task === undefined) [options, task] = [undefined, options];
       let hasRun = false;
       const run = typeof task === "function" ? (/** @type {unknown} */ held) => ((hasRun = true), task(held)) : task;
-      return membership.call(options, (cluster, left) => cluster.lock(name, left, run), () => !hasRun);
+      return membership.call("lock", options, (cluster, left) => cluster.lock(name, left, run), () => !hasRun);
     },
     /** @type {(name: string, options?: unknown) => Election} */
     election: (name, options) => electionOf(membership, name, options),
@@ -93,7 +95,7 @@ function presenceOf(membership) {
     async set(value, options) {
       // A later call must not be overwritten by the value from before.
       const before = restore;
-      const own = (restore = () => membership.member.cluster.presence.set(value));
+      const own = (restore = () => membership.member.cluster.presence.set(value, { timeout: Infinity }));
       await set(value, options).catch((error) => {
         if (restore === own && ["InvalidArgument", "TooLarge"].includes(error?.code)) restore = before;
         throw error;
@@ -117,11 +119,14 @@ function electionOf(membership, name, ignored) {
   return {
     campaign: Object(forward(membership, "campaign", always, electionIn)),
     leader: Object(forward(membership, "leader", always, electionIn)),
-    resign: Object(forward(membership, "resign", always, electionIn)),
+    // It takes no options, so it must not be passed the time that is left.
+    resign: (...given) => membership.call("resign", {}, (cluster) => electionIn(cluster).resign(...given), always),
     observe: (options) =>
       membership.stream(options, ({ cluster }) => electionIn(cluster).observe(options), unlessSame()),
-    call: (request, options) =>
-      membership.call(options, (cluster, left) => electionIn(cluster).call(request, left), () => !!options?.retry),
+    call(request, options) {
+      const mayRepeat = () => Boolean(options?.retry);
+      return membership.call("call", options, (cluster, left) => electionIn(cluster).call(request, left), mayRepeat);
+    },
     serve(handler, options) {
       const stop = new AbortController();
       let stopMember = electionIn(membership.member.cluster).serve(handler, options);

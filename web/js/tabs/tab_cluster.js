@@ -4,11 +4,11 @@ import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
 import { encode } from "../common/encode.js";
 import { ignore } from "../common/errors.js";
-import { read } from "../common/options.js";
 import { anySignal } from "../common/signals.js";
 import { Broadcasts, CONFIRMATION } from "../common/tab_broadcasts.js";
 import { TabPresence } from "../common/tab_presence.js";
 import { unlessAborted } from "../common/waiting.js";
+import { readCall } from "../member/call_options.js";
 import { Iteration } from "../member/calls.js";
 import { Cluster, tabOf } from "../member/cluster.js";
 import { openSession, ownSession } from "../member/session.js";
@@ -55,8 +55,9 @@ export class TabCluster extends Cluster {
 
   /** @type {(value: unknown, options: unknown) => Promise<number>} */
   async broadcast(value, options) {
-    const [data, { signal }, tab] = [encode(value), read("broadcast", options, "timeout signal"), tabOf(this)];
-    let timeout = Object(options).timeout ?? CONFIRMATION;
+    const [data, tab] = [encode(value), tabOf(this)];
+    const { signal, timeout: limit } = readCall(tab, "broadcast", options, "timeout signal");
+    let timeout = Object(options).timeout ?? (limit < Infinity ? limit : CONFIRMATION);
     if (!tab.sessions.has(this.#from)) {
       const end = performance.now() + timeout;
       this.#from = (await openSession(tab, true, { timeout, signal }).catch(ignore))?.session.id;
@@ -86,7 +87,7 @@ export class TabCluster extends Cluster {
 function callsOf(tab) {
   return {
     async call(options, work) {
-      const { timeout, signal } = read("presence", options, "timeout signal");
+      const { timeout, signal } = readCall(tab, "presence", options, "timeout signal");
       /** @param {AbortSignal} late */
       const run = (late) => {
         const over = anySignal(signal, late, tab.leaving);
@@ -96,7 +97,8 @@ function callsOf(tab) {
       return clock.within(timeout, () => tab.timedOut(), run).catch(tab.fail);
     },
     iterate(options, generate) {
-      const [{ signal }, ended] = [read("presence.watch", options, "onQuorum signal"), new AbortController()];
+      const { signal } = readCall(tab, "presence.watch", options, "onQuorum signal");
+      const ended = new AbortController();
       const over = anySignal(signal, ended.signal, tab.leaving);
       const items = generate(over);
       const take = async () => (await items.next()).value ?? tab.fail(over.reason);

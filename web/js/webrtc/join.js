@@ -1,6 +1,5 @@
 // Creates, joins and deletes rooms.
 
-import { withDefaultTimeout } from "../common/default_timeout.js";
 import { invalid } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { checkNoMissedInvitation, noteJoin } from "./invitation.js";
@@ -13,11 +12,10 @@ import { readTicket } from "./ticket.js";
 
 /** @type {(stay: import("./stay.js").Stay) => Room} */
 function handleOf(stay) {
-  const room = new Room(stay, {
+  return new Room(stay, {
     recover: (options) => recover(stay, options).then(handleOf),
     follow: (options) => follow(stay, options).then(handleOf),
   });
-  return withDefaultTimeout(room, stay.options.defaultTimeout);
 }
 
 /** @param {unknown} given */

@@ -3,9 +3,9 @@
 import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
 import { encode } from "../common/encode.js";
-import { read } from "../common/options.js";
 import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
+import { readCall } from "../member/call_options.js";
 import { Iteration, retryOverloaded } from "../member/calls.js";
 import { tabOf } from "../member/cluster.js";
 import { Handle } from "../member/handle.js";
@@ -45,25 +45,25 @@ export class Presence extends Handle {
 
   /** @type {(value: unknown, options?: unknown) => Promise<void>} */
   async set(value, options) {
-    const [copy, limits] = [copyOf(value), read("presence.set", options, "timeout signal")];
+    const [copy, limits] = [copyOf(value), readCall(this.#tab, "presence.set", options, "timeout signal")];
     await within(this.#tab, limits, (signal) => unlessAborted(this.#registration.set(copy), signal));
   }
 
   /** @param {unknown} [options] */
   async list(options) {
-    return current(this.#tab, LISTED, read("presence.list", options, "timeout signal"));
+    return current(this.#tab, LISTED, readCall(this.#tab, "presence.list", options, "timeout signal"));
   }
 
   /** @param {unknown} [options] */
   watch(options) {
-    const [tab, checked] = [this.#tab, read("presence.watch", options, "onQuorum signal")];
+    const [tab, checked] = [this.#tab, readCall(this.#tab, "presence.watch", options, "onQuorum signal")];
     return withQuorum(tab, untilLeave(tab, lists(tab, LISTED, checked.signal)), checked);
   }
 }
 
 /** @type {(cluster: Cluster, value: unknown, options: unknown) => Promise<number>} */
 export async function broadcast(cluster, value, options) {
-  const [copy, { timeout, signal }] = [copyOf(value), read("broadcast", options, "timeout signal")];
+  const [copy, { timeout, signal }] = [copyOf(value), readCall(tabOf(cluster), "broadcast", options, "timeout signal")];
   const end = performance.now() + timeout;
   const others = (await current(tabOf(cluster), RECIPIENTS, { timeout, signal })).filter(({ isSelf }) => !isSelf);
   const limits = { timeout: Math.max(end - performance.now(), 0), signal };

@@ -3,8 +3,9 @@
 import { clock } from "../common/clock.js";
 import { drainTime } from "../common/drain.js";
 import { PaxosError, invalid } from "../common/errors.js";
-import { read, seatNumber } from "../common/options.js";
+import { seatNumber } from "../common/options.js";
 import { anySignal } from "../common/signals.js";
+import { readCall } from "../member/call_options.js";
 import { follow } from "../member/calls.js";
 import { Cluster } from "../member/cluster.js";
 import { isUp } from "../member/seats.js";
@@ -70,7 +71,7 @@ export class Room extends Cluster {
 
   /** @param {unknown} options */
   successors(options) {
-    const [{ changes, leaving }, { signal }] = [this.#tab, read("successors", options, "signal")];
+    const [{ changes, leaving }, { signal }] = [this.#tab, readCall(this.#tab, "successors", options, "signal")];
     this.#succession.start();
     const current = () => {
       const value = leaving.aborted ? undefined : this.successor;
@@ -111,13 +112,13 @@ export class Room extends Cluster {
   /** @param {unknown} options */
   networks(options) {
     const current = () => ({ value: this.network, version: JSON.stringify(this.network), isLast: this.#tab.hasEnded });
-    return follow(this.#tab.changes, current, read("networks", options, "signal").signal);
+    return follow(this.#tab.changes, current, readCall(this.#tab, "networks", options, "signal").signal);
   }
 
   /** @type {(seat: unknown, options: unknown) => Promise<void>} */
   async replace(given, options) {
     const [seat, tab] = [seatNumber(given, "seat"), this.#tab];
-    const { timeout, signal } = read("replace", options, "timeout signal");
+    const { timeout, signal } = readCall(tab, "replace", options, "timeout signal");
     /** @param {AbortSignal} late */
     const run = (late) => this.#replace(seat, anySignal(late, tab.leaving, signal));
     return clock.within(timeout, () => tab.timedOut(), run).catch(tab.fail);
@@ -131,7 +132,7 @@ export class Room extends Cluster {
     if (!quorum) throw new PaxosError("NoQuorum", `cannot replace seat ${seat} without a quorum`);
     if (isUp(holder)) throw invalid(`cannot replace seat ${seat}: its device is connected`);
     if (this.hasStore && !this.#seating.seat) await this.#seating.take(holder, signal);
-    else if (holder.store) await super.replace(seat, { signal });
+    else if (holder.store) await super.replace(seat, { timeout: Infinity, signal });
   }
 
   /** @param {unknown} [options] */

@@ -92,7 +92,7 @@ export function enter(ticket, given, { mayBootstrap = false, identity: inherited
       const isReady = () => !mayBootstrap || (tab.seat && transports.isSeatConnected);
       await connect(tab, transports, { signals, timeout: options.timeout }, isReady);
       // A seat answers a read only once its bootstrap is durable.
-      if (mayBootstrap) await new Cluster(tab).get(0, { signal: anySignal(...signals) });
+      if (mayBootstrap) await new Cluster(tab).get(0, { timeout: Infinity, signal: anySignal(...signals) });
       // Nobody has seen the ticket yet, and from here on nothing can bootstrap a cluster with it.
       room.mayBootstrap = false;
       const arrived = mayBootstrap || arrive(tab, transports, timeout, options.signal);

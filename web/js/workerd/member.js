@@ -1,7 +1,6 @@
 // One node in workerd, with its own WebAssembly instance.
 
 import { clock } from "../common/clock.js";
-import { withDefaultTimeout } from "../common/default_timeout.js";
 import { PaxosError } from "../common/errors.js";
 import { unlessAborted } from "../common/waiting.js";
 import { Cluster } from "../member/cluster.js";
@@ -57,5 +56,5 @@ export async function startMember(name, options, voter) {
     unlessAborted(start(plan, [options.signal, timeout]), options.signal, timeout),
   );
   advised = Object.assign(tab, advised);
-  return { tab, cluster: withDefaultTimeout(new Cluster(tab), options.defaultTimeout), links };
+  return { tab, cluster: new Cluster(tab), links };
 }

@@ -6,8 +6,8 @@ import { DurableObject } from "cloudflare:workers";
 
 import { clock } from "../common/clock.js";
 import { closed, ignore, invalid } from "../common/errors.js";
-import { isGiven } from "../common/ignored.js";
-import { read, seatNumber } from "../common/options.js";
+import { seatNumber } from "../common/options.js";
+import { readCall } from "../member/call_options.js";
 import { removals } from "../member/calls.js";
 import { isMoved, ownSeat } from "../member/spare.js";
 import { streamBackup } from "./backup.js";
@@ -94,9 +94,8 @@ export class Seat extends DurableObject {
 
   /** @param {{ timeout?: number }} [options] */
   async backup(options) {
-    const { timeout } = read("backup", options, "timeout");
     const { tab } = await this.#running();
-    return streamBackup(tab, isGiven(options?.timeout) ? timeout : tab.plan.defaultTimeout);
+    return streamBackup(tab, readCall(tab, "backup", options, "timeout").timeout);
   }
 
   async cluster() {

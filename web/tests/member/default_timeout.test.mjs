@@ -7,6 +7,8 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { connect } from "../../pkg/http.js";
+import { readCall } from "../../pkg/member/call_options.js";
+import { tabOf } from "../../pkg/member/cluster.js";
 import * as node from "../../pkg/node.js";
 import { join } from "../../pkg/paxoskv.js";
 import { fakeLinks } from "../hooks/fakes.mjs";
@@ -88,6 +90,8 @@ for (const [entry, open] of Object.entries(CUT_OFF)) {
       cluster.election("other").campaign(1, { signal }),
       cluster.get("other", { wait: true, signal }),
       cluster.watch("other", { signal }).next(),
+      ...(cluster.closed ? [cluster.barrier("other", 2, { signal }), cluster.monitor(SESSION, { signal })] : []),
+      ...(entry === "node" ? [cluster.ready({ signal })] : []),
       cluster.put("other", 1, { timeout: Infinity, signal }),
       cluster.put("other", 1, { timeout: 600_000, signal }),
     ].map((wait) => wait.catch((error) => error));
@@ -132,6 +136,18 @@ test("calls keep their other options, and their checks", LIMIT, async (t) => {
   await assert.rejects(get("k", { misspelt: 1 }), { message: /options.misspelt: not an option/ });
   await assert.rejects(get("k", 5), { message: "options: expected an object" });
   await assert.rejects(cluster.erase("k", { ifVersion: undefined }), { message: /options.ifVersion/ });
+});
+
+test("a new method gets the default by reading its options", LIMIT, async (t) => {
+  const cluster = await join("demo", { ...ALONE, defaultTimeout: 1234 });
+  t.after(() => cluster.leave());
+  const timeoutFor = (options) => readCall(tabOf(cluster), "unheardOf", options, "timeout signal").timeout;
+  assert.deepEqual([undefined, { timeout: 5 }, { timeout: Infinity }].map(timeoutFor), [1234, 5, Infinity]);
+});
+
+test("the default does not limit the calls that create a room", LIMIT, async (t) => {
+  const { room } = await world(t, { defaultTimeout: Number.MIN_VALUE }).open();
+  assert.equal(room.seat, 1);
 });
 
 test("serve with a TTL keeps waiting for a quorum", LIMIT, async (t) => {

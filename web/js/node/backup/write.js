@@ -6,8 +6,9 @@ import { dirname, resolve } from "node:path";
 import { BackupPages } from "../../common/backup.js";
 import { clock } from "../../common/clock.js";
 import { PaxosError, ignore, invalid, messageOf } from "../../common/errors.js";
-import { read, text } from "../../common/options.js";
+import { text } from "../../common/options.js";
 import { onAbort, unlessAborted } from "../../common/waiting.js";
+import { readCall } from "../../member/call_options.js";
 import { FILE_MODE } from "../../storage/private_files.js";
 import { fs, isMissing, syncNames } from "../disk/fs.js";
 import { checkIsRegular } from "./regular_file.js";
@@ -17,10 +18,9 @@ import { checkIsRegular } from "./regular_file.js";
 /** @type {(tab: Tab, path: string, options?: import("../../types/cluster.js").TimedOptions) => Promise<void>} */
 export async function backup(tab, path, options) {
   if (!text(path, "path")) throw invalid("path: expected the path of a file");
-  const { timeout, signal } = read("backup", options, "timeout signal");
-  const time = (options?.timeout ?? null) === null ? tab.plan.defaultTimeout : timeout;
+  const { timeout, signal } = readCall(tab, "backup", options, "timeout signal");
   const over = new AbortController();
-  await clock.within(time, () => tab.timedOut(), async (/** @type {AbortSignal} */ late) => {
+  await clock.within(timeout, () => tab.timedOut(), async (/** @type {AbortSignal} */ late) => {
     const stop = onAbort([signal, late], (/** @type {unknown} */ reason) => over.abort(reason));
     // The disk may be stalled, so an aborted call does not wait for its partial file to be removed.
     await unlessAborted(write(tab, resolve(path), over.signal), over.signal).finally(stop);
