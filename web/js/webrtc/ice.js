@@ -51,7 +51,7 @@ function renewing(source) {
   };
 }
 
-/** @param {{ iceServers?: RTCIceServer[] | (() => unknown), iceTransportPolicy?: string }} options */
+/** @param {import("../webrtc.js").RoomOptions} options */
 export const iceSetup = ({ iceServers, iceTransportPolicy }) => ({
   ...(typeof iceServers === "function" ? { renewIceServers: renewing(iceServers) } : { iceServers }),
   turnOnly: iceTransportPolicy === "relay",
