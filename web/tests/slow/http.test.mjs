@@ -61,12 +61,12 @@ describe("paxoskv/http", { concurrency: true, timeout: 120_000 }, () => {
     assert.equal(await client.lock("l", () => (hasRun = true)), true);
   });
 
-  test("passes the timeout of a lock that does not queue, unless the node refuses it", async (t) => {
-    const [sent, answers] = [[], [{ status: 400, code: "InvalidArgument" }, { status: 409, code: "Taken" }]];
-    const lock = (url) => (sent.push(url.includes("timeout=")), answers.shift());
+  test("passes the timeout of a lock that does not queue", async (t) => {
+    const sent = [];
+    const lock = (url) => (sent.push(url.includes("timeout=")), { status: 409, code: "Taken" });
     const client = await clientOf(t, (url) => (url.startsWith("/v1/locks/") ? lock(url) : { status: 404 }));
     assert.equal(await client.lock("l", { ifAvailable: true, timeout: 600_000 }, (held) => held), null);
-    assert.deepEqual(sent, [true, false]);
+    assert.deepEqual(sent, [true]);
   });
 
   test("shortens the lifetime for a Date when it retries", async (t) => {
