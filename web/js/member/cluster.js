@@ -109,7 +109,7 @@ export class Cluster extends Handle {
   }
 
   async set(key, value, options) {
-    return this.#put(keyOf(key), value, { ...read("set", options, `${SLIDING} ${LEASED}`), overwrites: true });
+    return this.#put(keyOf(key), value, { ...this.#read("set", options, `${SLIDING} ${LEASED}`), overwrites: true });
   }
 
   async swap(key, expected, value, options) {
