@@ -1,19 +1,14 @@
-// Resolving names without depending on Node's thread pool.
+// Resolves names with the system's resolver, which runs in Node's thread pool and cannot be cancelled.
 //
-// Only the system's resolver knows every source of names, but it runs in that pool and cannot be cancelled. So one
-// lookup runs at a time, which leaves threads for the application's if it hangs. If it is late, because it hangs or the
-// pool is busy, the name is resolved directly, or else keeps its last addresses. Deno and Bun have other pools, which
-// hung lookups can fill too.
+// One lookup runs at a time, which leaves threads for the application if it hangs. While it is pending, because it
+// hangs or the pool is busy, a name keeps its last addresses. So only a name's first lookup has to wait.
 
 import dns from "node:dns/promises";
 import { isIP } from "node:net";
 
-import { ignore } from "../common/errors.js";
-import { resolveDirectly } from "./resolver.js";
-
 /** @import { LookupAddress } from "node:dns" */
 
-/** When the system's answer is late, in milliseconds. */
+/** How long a name that has addresses waits for newer ones, in milliseconds. */
 const LATE_AFTER = 100;
 
 /** Peers announce names, so the number of remembered ones needs a limit. */
@@ -22,69 +17,40 @@ const MAX_REMEMBERED = 1024;
 /** @type {Map<string, LookupAddress[]>} The latest answers, from the oldest to the newest. */
 const remembered = new Map();
 
-/** @type {Map<string, Lookup>} The lookups that the system has yet to answer. */
-const unanswered = new Map();
+/** @type {Map<string, Promise<LookupAddress[]>>} All callers share a name's lookup, or lookups would pile up. */
+const pending = new Map();
 
-/** @type {Promise<unknown>} Resolves after the last of them. */
+/** @type {Promise<unknown>} Resolves after the last pending lookup. */
 let queue = Promise.resolve();
 
-/** @type {(name: string, found: LookupAddress[] | undefined) => void} */
+/** @type {(name: string, found: LookupAddress[]) => void} */
 function remember(name, found) {
   remembered.delete(name);
-  if (found?.length) remembered.set(name, found);
+  remembered.set(name, found);
   const [oldest = ""] = remembered.keys();
   if (remembered.size > MAX_REMEMBERED) remembered.delete(oldest);
 }
 
-/** One request to the system's resolver. All callers share it, or requests would pile up. */
-class Lookup {
-  #name;
-  #system;
-  /** Resolves once the system has answered or is late. */
-  #due;
-  #answered = new AbortController();
-  /** @type {Promise<LookupAddress[] | undefined> | undefined} */
-  #direct;
-
-  /** @param {string} name */
-  constructor(name) {
-    this.#name = name;
-    this.#system = queue.then(() => dns.lookup(name, { all: true }));
-    queue = this.#system.catch(ignore).then((found) => {
-      unanswered.delete(name);
-      remember(name, found ?? undefined);
-      this.#answered.abort();
-    });
-    this.#due = new Promise((resolve) => {
-      const timer = setTimeout(resolve, LATE_AFTER);
-      this.#answered.signal.addEventListener("abort", () => resolve(clearTimeout(timer)));
-    });
-  }
-
-  async result() {
-    await this.#due;
-    if (this.#answered.signal.aborted) return this.#system;
-    this.#direct ??= this.#bypass().finally(() => (this.#direct = undefined));
-    return (await this.#direct) ?? this.#system;
-  }
-
-  async #bypass() {
-    const { signal } = this.#answered;
-    const found = await resolveDirectly(this.#name, signal);
-    if (signal.aborted) return undefined;
-    if (found) remember(this.#name, found);
-    if (found?.length === 0) throw Object.assign(new Error(`lookup ENOTFOUND ${this.#name}`), { code: "ENOTFOUND" });
-    return remembered.get(this.#name);
-  }
+/** @type {(name: string) => Promise<LookupAddress[]>} */
+function enqueue(name) {
+  const answer = queue.then(() => dns.lookup(name, { all: true }));
+  // A name outlasts a failure of the DNS server, but not the answer that it does not exist.
+  const forget = (/** @type {NodeJS.ErrnoException} */ { code }) => code === "ENOTFOUND" && remembered.delete(name);
+  queue = answer.then((found) => remember(name, found), forget).finally(() => pending.delete(name));
+  pending.set(name, answer);
+  return answer;
 }
 
 /** @type {(name: string) => Promise<LookupAddress[]>} */
 async function find(name) {
   const family = isIP(name);
   if (family) return [{ address: name, family }];
-  const running = unanswered.get(name) ?? new Lookup(name);
-  unanswered.set(name, running);
-  return running.result();
+  const [answer, last] = [pending.get(name) ?? enqueue(name), remembered.get(name)];
+  if (!last) return answer;
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, LATE_AFTER, last);
+    answer.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
 }
 
 /** @type {(name: string) => Promise<string[]>} */

@@ -1,4 +1,4 @@
-// Names resolve as they do for the system, whether Node's thread pool is full or a DNS server hangs.
+// Names keep their addresses while Node's thread pool is full or a DNS server hangs.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -25,13 +25,10 @@ async function play(t, scenario, runtime) {
 
 for (const [name, runtime] of Object.entries(RUNTIMES)) {
   const options = { skip, timeout: 120_000 };
-  test(`${name}: a full pool changes no address, and hides no change`, options, (t) => play(t, "fullPool", runtime));
-  test(`${name}: lookups that hang delay no others`, options, (t) => play(t, "hangingServer", runtime));
+  test(`${name}: a full pool delays only a first lookup`, options, (t) => play(t, "fullPool", runtime));
+  test(`${name}: hung lookups use only one thread`, options, (t) => play(t, "hangingServer", runtime));
 }
 
-for (const [title, scenario] of [
-  ["DNS does not overtake the system's other sources of names", "otherSources"],
-  ["instances find each other by name while the pool is full", "cluster"],
-]) {
-  test(title, { skip, timeout: 120_000 }, (t) => play(t, scenario, RUNTIMES.Node));
-}
+test("instances take locks and reconnect by name while the pool is full", { skip, timeout: 120_000 }, (t) =>
+  play(t, "cluster", RUNTIMES.Node),
+);

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { createSocket } from "node:dgram";
+import { subscribe } from "node:diagnostics_channel";
 import dns from "node:dns/promises";
 import { once } from "node:events";
 import { openSync, read, writeFileSync, writeSync } from "node:fs";
@@ -41,27 +42,25 @@ const bySystem = async (name) => (await dns.lookup(name, { all: true })).map(({ 
 
 const SCENARIOS = {
   async fullPool() {
-    configure("hosts", "127.0.0.1 both\n::1 both\n127.0.1.1 other Listed # short\n127.0.1.2 listed.example");
-    records.set("listed.one.test", ["127.0.2.1"]);
-    records.set("short.two.test", ["127.0.2.2", "127.0.2.3"]).set("short", ["127.0.2.4"]);
-    records.set("dotted.name", ["127.0.2.5"]).set("dotted.name.one.test", ["127.0.2.6"]);
-    records.set("app.svc.one.test", ["127.0.2.7"]).set("app.cluster.local", ["127.0.2.8"]);
-    const names = ["both", "listed", "short", "short.", "dotted.name", "app.svc", "app.cluster.local"];
-    const expected = await Promise.all(names.map(bySystem));
-    fillPool();
-    assert.deepEqual(await Promise.all(names.map(lookup)), expected);
-    records.set("short.two.test", ["127.0.3.1"]).delete("dotted.name");
-    assert.deepEqual(await lookup("short"), ["127.0.3.1"]);
-    assert.deepEqual(await lookup("dotted.name"), ["127.0.2.6"]);
-    records.delete("app.svc.one.test");
-    await assert.rejects(lookup("app.svc"), { code: "ENOTFOUND" });
+    records.set("known.test", ["127.0.2.1"]).set("new.test", ["127.0.2.2"]);
+    await lookup("known.test");
+    const free = fillPool();
+    const first = lookup("new.test");
+    assert.deepEqual(await lookup("known.test"), ["127.0.2.1"]);
+    records.set("known.test", ["127.0.3.1"]);
+    free();
+    assert.deepEqual(await first, ["127.0.2.2"]);
+    while ((await lookup("known.test"))[0] !== "127.0.3.1") await sleep(10);
+    records.delete("known.test");
+    while ((await lookup("known.test").catch(({ code }) => code)) !== "ENOTFOUND") await sleep(10);
   },
 
   async hangingServer() {
     records.set("database.test", ["127.0.2.1"]).set("peer.test", ["127.0.2.2"]);
+    await lookup("peer.test");
     const system = dns.lookup;
     let calls = 0;
-    dns.lookup = (name, options) => ((calls += Number(name === "hang0.test")), system(name, options));
+    dns.lookup = (name, options) => ((calls += Number(name.startsWith("hang"))), system(name, options));
     const hanging = Array.from({ length: 24 }, (_, n) => lookup(`hang${n % 8}.test`).catch(() => {}));
     await once(server, "message");
     const others = Promise.all([bySystem("database.test"), lookup("peer.test")]);
@@ -69,27 +68,20 @@ const SCENARIOS = {
     assert.equal(calls, 1);
   },
 
-  async otherSources() {
-    // No such module is installed, but one that is could give other addresses than DNS.
-    configure("nsswitch.conf", "hosts: files company dns");
-    records.set("known.test", ["127.0.2.1"]).set("new.test", ["127.0.2.2"]);
-    await lookup("known.test");
-    const free = fillPool();
-    records.set("known.test", ["127.0.3.1"]);
-    const unknown = lookup("new.test");
-    assert.deepEqual(await lookup("known.test"), ["127.0.2.1"]);
-    records.set("new.test", ["127.0.3.2"]);
-    free();
-    assert.deepEqual(await unknown, ["127.0.3.2"]);
-    while ((await lookup("known.test"))[0] !== "127.0.3.1") await sleep(10);
-  },
-
   async cluster() {
     const { join } = await import("../../pkg/node.js");
+    const sockets = [];
+    subscribe("net.client.socket", ({ socket }) => sockets.push(socket));
     const peers = [1, 2, 3].map((n) => (records.set(`app${n}.two.test`, [`127.0.2.${n}`]), `app${n}:7401`));
-    fillPool();
-    const all = await Promise.all(peers.map(() => join("jobs", { peers, memory: true })));
+    const all = await Promise.all(peers.map(() => join("jobs", { peers, data: `${data}/stores` })));
     await Promise.all(all.map((cluster) => cluster.ready()));
+    const lockAtEach = () => Promise.all(all.map((cluster) => cluster.lock("job", { ttl: 60_000 }, Boolean)));
+    fillPool();
+    assert.deepEqual(await lockAtEach(), [true, true, true]);
+    const broken = sockets.splice(0).map((socket) => socket.destroy());
+    assert.notEqual(broken.length, 0);
+    // No instance has a quorum until it has connected again.
+    assert.deepEqual(await lockAtEach(), [true, true, true]);
   },
 };
 
