@@ -34,7 +34,7 @@ const MAY_IMPORT = {
   "storage/": ["browser/", "common/"],
   "browser/": ["common/"],
   "http/": ["common/"],
-  "lite/": ["common/"],
+  "lite/": ["browser/", "common/"],
   "react/": ["common/"],
   "common/": [],
 };

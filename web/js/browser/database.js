@@ -1,8 +1,8 @@
 // Databases and transactions of IndexedDB, as promises.
 
-import { createIfMissing } from "../common/creation.js";
 import { describe, ignore, lacks } from "../common/errors.js";
-import { closeIfDropped, isStall, unlessCutOff, unlessStalled } from "../common/stall.js";
+import { createIfMissing } from "./creation.js";
+import { closeIfDropped, isStall, unlessCutOff, unlessStalled } from "./stall.js";
 
 /** Why a database cannot be used any more. Safari closes databases while the device sleeps; all browsers do when the site's data are deleted. */
 export const DELETED = "it was deleted";

@@ -1,7 +1,7 @@
 // Web Locks. A lock has one holder at most among the tabs, and is free the moment that its holder closes, crashes or goes to another page.
 
 import { dataCleared, describe, ignore, lacks, refused } from "../common/errors.js";
-import { locks } from "../common/lock_manager.js";
+import { locks } from "./lock_manager.js";
 
 function manager() {
   if (locks()) return locks();

@@ -16,9 +16,9 @@ import { copied, tabOf } from "./lite_tab.js";
 import { AMBIGUOUS, isAmbiguousNumber } from "../common/ambiguous_keys.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { bindMethods } from "../common/bound.js";
-import { warnIfMixed } from "../common/mixed_entries.js";
+import { warnIfMixed } from "../browser/mixed_entries.js";
 import { Server, resultOf } from "../common/serve.js";
-import { TabPresence } from "../common/tab_presence.js";
+import { TabPresence } from "../browser/tab_presence.js";
 import { Membership, restored } from "./membership.js";
 import { checkRevisable, isAt, shown, versionOf } from "./mutable.js";
 

@@ -1,7 +1,7 @@
 // A Web Lock that a tab has, or waits for, for "paxoskv/lite".
 
+import { locks } from "../browser/lock_manager.js";
 import { PaxosError, ignore } from "../common/errors.js";
-import { locks } from "../common/lock_manager.js";
 import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
 import { firstAborted as aborted, onAbort } from "../common/waiting.js";

@@ -1,9 +1,9 @@
 // A tab among others, for "paxoskv/lite": a Web Lock says that it is alive, and a BroadcastChannel carries what tabs say.
 
+import { locks } from "../browser/lock_manager.js";
+import { Broadcasts } from "../browser/tab_broadcasts.js";
 import { PaxosError, REFUSE, invalid } from "../common/errors.js";
-import { locks } from "../common/lock_manager.js";
 import { sleep } from "../common/sleep.js";
-import { Broadcasts } from "../common/tab_broadcasts.js";
 import { firstAborted as aborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
 import { withoutProxies } from "./values.js";

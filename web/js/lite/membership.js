@@ -1,10 +1,10 @@
 // The members behind one handle of "paxoskv/lite". With `rejoin`, each is followed by another. Without it, the first is
 // the only one. `tabs/membership.js` does the same for the full builds, whose members cannot share a handle.
 
+import { compareLocks, renewLocks } from "../browser/lock_manager.js";
+import { Rejoin } from "../browser/rejoin.js";
 import { DISPOSE } from "../common/dispose.js";
 import { PaxosError, ignore } from "../common/errors.js";
-import { compareLocks, renewLocks } from "../common/lock_manager.js";
-import { Rejoin } from "../common/rejoin.js";
 import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";

@@ -1,12 +1,12 @@
 // The IndexedDB store of "paxoskv/lite". It reconnects when the browser drops the connection, as Safari does while the
 // device sleeps, and leaves no transaction open while the page is frozen, which would block all other tabs.
 
-import { createIfMissing } from "../common/creation.js";
+import { createIfMissing } from "../browser/creation.js";
+import { endsLocks } from "../browser/lock_manager.js";
+import { accessLost, closeIfDropped, isStall, unlessCutOff, unlessStalled } from "../browser/stall.js";
 import { PaxosError, dataCleared, ignore, invalid } from "../common/errors.js";
-import { endsLocks } from "../common/lock_manager.js";
 import { anySignal } from "../common/signals.js";
 import { sleep } from "../common/sleep.js";
-import { accessLost, closeIfDropped, isStall, unlessCutOff, unlessStalled } from "../common/stall.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 
 /** @typedef {import("./mutable.js").Stored | undefined} Stored */

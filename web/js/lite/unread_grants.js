@@ -3,8 +3,8 @@
 // Chromium cannot withdraw a request whose grant is on its way, and a frozen page does not read that grant. The lock
 // would stay taken until the page wakes. The page still hears other tabs, so it tells those that wait.
 
+import { locks } from "../browser/lock_manager.js";
 import { ignore } from "../common/errors.js";
-import { locks } from "../common/lock_manager.js";
 import { sleep } from "../common/sleep.js";
 import { onAbort } from "../common/waiting.js";
 import { probe } from "./lite_tab.js";

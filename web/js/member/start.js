@@ -1,8 +1,8 @@
 // Starts a member from a host's plan.
 
+import { renewLocks } from "../browser/lock_manager.js";
 import { tryLowest } from "../browser/seat_locks.js";
 import { ignore } from "../common/errors.js";
-import { renewLocks } from "../common/lock_manager.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 import { endAbandoned } from "./held.js";
 import { findAdvice } from "./origin.js";

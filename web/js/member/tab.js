@@ -2,11 +2,11 @@
 //
 // Among tabs, the node that calls go to has no seat: it goes on, with its sessions, when the tab gets a seat or gives one up.
 
+import { compareLocks, locks, renewLocks } from "../browser/lock_manager.js";
 import { agreeOnLocks } from "../browser/lock_ways.js";
 import { afterFreeze, onFreeze, onHide, restored } from "../browser/page.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, closed, ignore } from "../common/errors.js";
-import { compareLocks, locks, renewLocks } from "../common/lock_manager.js";
 import { Changes, onAbort, unlessAborted } from "../common/waiting.js";
 import { Room } from "../storage/room.js";
 import { SiteData } from "../storage/site_data.js";

@@ -5,9 +5,9 @@
 
 import { Database, result } from "../browser/database.js";
 import { afterHide, onFreeze } from "../browser/page.js";
+import { unlessStalled } from "../browser/stall.js";
 import { concat } from "../common/decode.js";
 import { ignore } from "../common/errors.js";
-import { unlessStalled } from "../common/stall.js";
 import { VERSION } from "./indexed_db.js";
 import { requestCleanup } from "./reserve.js";
 

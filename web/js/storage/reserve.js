@@ -3,9 +3,9 @@
 // Only a write shows whether there is space, since Chromium's `navigator.storage.estimate()` hides the real quota.
 
 import { Database, result } from "../browser/database.js";
+import { unlessStalled } from "../browser/stall.js";
 import { ignore } from "../common/errors.js";
 import { after } from "../common/sleep.js";
-import { unlessStalled } from "../common/stall.js";
 
 /** The size of the reserve, in bytes. */
 export const RESERVE = 256 << 10;

@@ -6,11 +6,11 @@
 
 import { randomHex } from "../browser/channel.js";
 import { CLOSED, DELETED, Database, result } from "../browser/database.js";
+import { endsLocks } from "../browser/lock_manager.js";
 import { onFreeze } from "../browser/page.js";
+import { accessLost } from "../browser/stall.js";
 import { clock } from "../common/clock.js";
 import { dataCleared, ignore } from "../common/errors.js";
-import { endsLocks } from "../common/lock_manager.js";
-import { accessLost } from "../common/stall.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 
 /** Opening fails while the browser is clearing. A check retries at this interval and for this long, in milliseconds. */

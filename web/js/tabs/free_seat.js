@@ -1,9 +1,9 @@
 // `join(…, { seat: "free" })`: a seat that no other device has.
 
+import { unlessStalled } from "../browser/stall.js";
 import { ignore } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
 import { sleep as pause } from "../common/sleep.js";
-import { unlessStalled } from "../common/stall.js";
 import { unlessAborted } from "../common/waiting.js";
 import { seatsUpTo } from "../member/plan.js";
 

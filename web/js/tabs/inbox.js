@@ -9,7 +9,7 @@ import { encode } from "../common/encode.js";
 import { ignore } from "../common/errors.js";
 import { inboxes, openSession } from "../member/session.js";
 
-/** @import { Broadcast } from "../common/tab_broadcasts.js" */
+/** @import { Broadcast } from "../browser/tab_broadcasts.js" */
 /** @import { Tab } from "../member/tab.js" */
 
 /** @typedef {Broadcast & { settle: (isAccepted: boolean) => void, session?: string }} Item `data` is CBOR. */

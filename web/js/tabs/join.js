@@ -4,7 +4,7 @@ import { randomHex } from "../browser/channel.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
-import { warnIfMixed } from "../common/mixed_entries.js";
+import { warnIfMixed } from "../browser/mixed_entries.js";
 import { read, text } from "../common/options.js";
 import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";

@@ -1,10 +1,10 @@
 // The option `rejoin`: a series of members of one cluster, each of which replaces the one before.
 
+import { Rejoin } from "../browser/rejoin.js";
 import { timeoutOf } from "../common/default_timeout.js";
 import { DISPOSE } from "../common/dispose.js";
 import { drainTime } from "../common/drain.js";
 import { PaxosError, closed, ignore } from "../common/errors.js";
-import { Rejoin } from "../common/rejoin.js";
 import { sleep } from "../common/sleep.js";
 import { Changes, firstAborted } from "../common/waiting.js";
 

@@ -1,12 +1,12 @@
 // The handle of a cluster whose members are all tabs of this browser. It adds `presence` and `broadcast`.
 
+import { Broadcasts, CONFIRMATION } from "../browser/tab_broadcasts.js";
+import { TabPresence } from "../browser/tab_presence.js";
 import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
 import { encode } from "../common/encode.js";
 import { ignore } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
-import { Broadcasts, CONFIRMATION } from "../common/tab_broadcasts.js";
-import { TabPresence } from "../common/tab_presence.js";
 import { unlessAborted } from "../common/waiting.js";
 import { readCall } from "../member/call_options.js";
 import { Iteration } from "../member/calls.js";
@@ -15,7 +15,7 @@ import { openSession, ownSession } from "../member/session.js";
 import { untilLeave } from "../member/streams.js";
 import { Inbox } from "./inbox.js";
 
-/** @import { Host } from "../common/tab_presence.js" */
+/** @import { Host } from "../browser/tab_presence.js" */
 /** @import { Tab } from "../member/tab.js" */
 
 /** The default of `maxValue`, in bytes. */
@@ -66,7 +66,7 @@ export class TabCluster extends Cluster {
     // Otherwise each recipient gets a `send`, which reports what is wrong.
     const canPost = this.#from && data.length <= (tab.plan.setup.maxValue ?? MAX_VALUE);
     const message = canPost ? { from: String(this.#from), data } : undefined;
-    /** @type {import("../common/tab_broadcasts.js").Recipients} */
+    /** @type {import("../browser/tab_broadcasts.js").Recipients} */
     const recipients = {
       others: () => this.#presence.others(),
       send: (to, left) => this.send(to, decode(data), { timeout: left, signal }),

@@ -5,8 +5,8 @@
 // for the family, so that the site's data alone still opens no room.
 
 import { opened } from "../browser/database.js";
+import { unlessStalled } from "../browser/stall.js";
 import { acquire } from "../browser/web_locks.js";
-import { unlessStalled } from "../common/stall.js";
 import { seal, toHex, unseal } from "./family.js";
 import { readTicket } from "./ticket.js";
 

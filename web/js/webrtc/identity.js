@@ -3,10 +3,10 @@
 // copy of its `sessionStorage`.
 
 import { randomHex } from "../browser/channel.js";
+import { renewLocks } from "../browser/lock_manager.js";
 import { acquire } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { ignore, messageOf } from "../common/errors.js";
-import { renewLocks } from "../common/lock_manager.js";
 import { warn } from "../common/warn.js";
 import { derive, toHex } from "./family.js";
 

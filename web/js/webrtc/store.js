@@ -1,11 +1,11 @@
 // A device's store. It has one per room, whichever seat it holds, and its tabs take turns to open it.
 
 import { Channel } from "../browser/channel.js";
+import { locks, renewLocks } from "../browser/lock_manager.js";
 import { takeByForce, waitForAny } from "../browser/seat_locks.js";
 import { acquire, post } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, ignore, messageOf, refused } from "../common/errors.js";
-import { locks, renewLocks } from "../common/lock_manager.js";
 import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
 import { checkedStorage } from "../storage/checked_store.js";

@@ -3,8 +3,8 @@
 // Nobody can open a new database until the page that creates it has handled `upgradeneeded`, which a frozen page does
 // not. Such a request cannot be withdrawn, but it ends with its frame.
 
-import { ignore } from "./errors.js";
-import { sleep } from "./sleep.js";
+import { ignore } from "../common/errors.js";
+import { sleep } from "../common/sleep.js";
 
 /** How long to wait for the list of databases and for the frame, in milliseconds. A clearing can swallow either. */
 const [LISTING, CREATING] = [100, 3_000];

@@ -1,8 +1,8 @@
 // Limits the wait for an event of IndexedDB, which a browser may never send.
 
-import { PaxosError, ignore } from "./errors.js";
-import { sleep } from "./sleep.js";
-import { unlessAborted } from "./waiting.js";
+import { PaxosError, ignore } from "../common/errors.js";
+import { sleep } from "../common/sleep.js";
+import { unlessAborted } from "../common/waiting.js";
 
 /** Counted in ticks, so that a page which was paused does not give up on waking. The interval is in milliseconds. */
 const TICKS = 300;

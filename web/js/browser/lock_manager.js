@@ -4,9 +4,9 @@
 // stays with the old set, so it and a newer page could both hold one lock. A new frame or worker gets the current set,
 // and can lend it. See `docs/internals/web-locks.md`.
 
-import { PaxosError, dataCleared, ignore } from "./errors.js";
+import { PaxosError, dataCleared, ignore } from "../common/errors.js";
+import { onAbort, unlessAborted } from "../common/waiting.js";
 import { frameLender, workerLender } from "./lock_lenders.js";
-import { onAbort, unlessAborted } from "./waiting.js";
 
 /** @import { Lender } from "./lock_lenders.js" */
 

@@ -1,10 +1,10 @@
 // How a handle with `rejoin` gets from one member to the next, in lite and in the full builds.
 
-import { messageOf, throwUncaught } from "./errors.js";
+import { messageOf, throwUncaught } from "../common/errors.js";
+import { sleep } from "../common/sleep.js";
+import { unlessAborted } from "../common/waiting.js";
+import { warn } from "../common/warn.js";
 import { replacements } from "./lock_manager.js";
-import { sleep } from "./sleep.js";
-import { unlessAborted } from "./waiting.js";
-import { warn } from "./warn.js";
 
 /** The first and the longest pause after a failure to join, in milliseconds. */
 const [FIRST_PAUSE, LONGEST_PAUSE] = [50, 5_000];

@@ -3,10 +3,10 @@
 // The message goes out once, on a channel. So it also reaches members that are frozen, which hold no presence lock. The
 // sender waits only for the members that hold one.
 
-import { ignore } from "./errors.js";
-import { sleep } from "./sleep.js";
-import { onAbort } from "./waiting.js";
-import { warn } from "./warn.js";
+import { ignore } from "../common/errors.js";
+import { sleep } from "../common/sleep.js";
+import { onAbort } from "../common/waiting.js";
+import { warn } from "../common/warn.js";
 
 /** @typedef {{ from: string, data: any }} Broadcast */
 /** @typedef {{ id: string }} Recipient */

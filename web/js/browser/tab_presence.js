@@ -3,11 +3,11 @@
 // A member holds a Web Lock whose name has its address and its value. So nothing is written to disk, a busy tab delays
 // no list, and the browser removes a tab that crashes. A channel tells watchers of new locks.
 
-import { PaxosError, ignore } from "./errors.js";
+import { PaxosError, ignore } from "../common/errors.js";
+import { anySignal } from "../common/signals.js";
+import { firstAborted, onAbort } from "../common/waiting.js";
 import { locks } from "./lock_manager.js";
 import { pack, unpack } from "./presence_values.js";
-import { anySignal } from "./signals.js";
-import { firstAborted, onAbort } from "./waiting.js";
 
 /** @import { Iteration } from "../types/cluster.js" */
 /** @import { ListedMember, Presence } from "../types/presence.js" */

@@ -1,6 +1,6 @@
 // A new frame or worker that lends its Web Locks to an older realm: see `lock_manager.js`.
 
-import { unlessAborted } from "./waiting.js";
+import { unlessAborted } from "../common/waiting.js";
 
 /**
  * @typedef {object} Lender

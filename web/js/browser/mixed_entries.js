@@ -1,7 +1,7 @@
 // Lite and the full builds share neither keys nor locks, so a site that changes its import can have two leaders.
 
+import { warn } from "../common/warn.js";
 import { locks } from "./lock_manager.js";
-import { warn } from "./warn.js";
 
 /**
  * Warns if a tab holds a Web Lock that shows it to be a member through the other entry. Every release takes these.

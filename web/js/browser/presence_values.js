@@ -1,7 +1,7 @@
 // Presence values as JSON, for the names of Web Locks. Any other value than a JSON scalar is `[class, contents]`.
 
-import { invalid } from "./errors.js";
-import { tagOf } from "./realms.js";
+import { invalid } from "../common/errors.js";
+import { tagOf } from "../common/realms.js";
 
 /** The classes that are rebuilt from a list of their items. */
 const CONTAINER = /^(Object|Array|Map|Set|(Big)?(Int|Uint|Float)\d+(Clamped)?Array)$/;
