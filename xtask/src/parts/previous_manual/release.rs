@@ -225,7 +225,9 @@ fn cargo(workspace: &Path, arguments: &[&str]) -> Command {
     let mut cargo = cargo_command();
     cargo.args(arguments).args(DEPENDENCY_PROFILE).arg("--color=never");
     cargo.arg("--manifest-path").arg(workspace.join("Cargo.toml"));
-    cargo.env("CARGO_BUILD_BUILD_DIR", target()).env("CARGO_TARGET_DIR", built());
+    // The name of a `cdylib` crate's files has no hash, so a build of `paxoskv-web` would replace today's.
+    let shared = if arguments.contains(&WASM) { built() } else { target() };
+    cargo.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", built());
     cargo
 }
 
