@@ -194,7 +194,7 @@ fn clients_reject_and_explain_invalid_certificates() {
 #[test]
 fn both_sides_name_what_is_wrong_with_an_issuer() {
     for (options, why) in [
-        ("ec -pkeyopt ec_paramgen_curve:P-521", "P-521"),
+        ("ed448", "Ed448"),
         ("rsa:1024", "2048 bits"),
         ("ed25519 -addext nameConstraints=excluded;DNS:localhost", "nameConstraints"),
     ] {
@@ -226,6 +226,9 @@ fn serves_a_whole_chain_however_it_was_joined() {
         fs::write(&issued.cert, [own.trim_end(), joint, &middle].concat()).unwrap();
         assert_eq!(curl(&start(&issued), &root.ca_file(), "/healthz", &[]), "2 200", "{joint:?}");
     }
+    let marked = format!("\u{feff}{own}{middle}");
+    fs::write(&issued.cert, marked.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap();
+    assert_eq!(curl(&start(&issued), &root.ca_file(), "/healthz", &[]), "2 200", "UTF-16");
 }
 
 #[test]

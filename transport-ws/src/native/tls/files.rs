@@ -25,8 +25,8 @@ pub(super) static RELOAD: Notify = Notify::const_new();
 /// The size limit of a file, in MiB. A bundle of all public authorities takes a quarter of one.
 const MAX_MIB: u64 = 4;
 
+/// A chain that is joined from several files can have one in the middle.
 const BYTE_ORDER_MARK: char = '\u{feff}';
-const UTF16_MARKS: [[u8; 2]; 2] = [[0xff, 0xfe], [0xfe, 0xff]];
 
 /// What surrounds the label in the last line of a PEM section.
 const END: &str = "-----END ";
@@ -55,12 +55,9 @@ impl Pem {
 
     /// The contents with each marker at the start of a line. The parser silently skips a section that is indented,
     /// follows a byte order mark, or was appended to a file without a final newline.
-    pub(super) fn text(&self) -> Result<String, TlsError> {
-        if UTF16_MARKS.iter().any(|mark| self.bytes.starts_with(mark)) {
-            return Err(self.error("it is saved as UTF-16: save it as UTF-8"));
-        }
+    pub(super) fn text(&self) -> String {
         let mut text = String::new();
-        for line in String::from_utf8_lossy(&self.bytes).split(['\n', '\r']) {
+        for line in encoding_rs::UTF_8.decode(&self.bytes).0.split(['\n', '\r']) {
             let mut line = line.trim_matches(|c: char| c.is_whitespace() || c == BYTE_ORDER_MARK);
             // A marker after any other text, such as `#`, stays a comment.
             if let Some((label, rest)) = line.strip_prefix(END).and_then(|rest| rest.split_once(DASHES)) {
@@ -69,12 +66,12 @@ impl Pem {
             }
             text.extend([line, "\n"]);
         }
-        Ok(text)
+        text
     }
 
     /// Returns at least one certificate.
     pub(super) fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-        match CertificateDer::pem_slice_iter(self.text()?.as_bytes()).collect::<Result<Vec<_>, _>>() {
+        match CertificateDer::pem_slice_iter(self.text().as_bytes()).collect::<Result<Vec<_>, _>>() {
             Ok(all) if all.is_empty() => {
                 Err(self.error("it has no certificate: expected PEM (BEGIN CERTIFICATE)"))
             }

@@ -23,7 +23,7 @@ pub(super) struct Identity {
 impl Identity {
     pub(super) fn parse(certificate: &Pem, key: &Pem, load: Load) -> Result<Self, TlsError> {
         let chain = certificate.certificates()?;
-        let text = key.text()?;
+        let text = key.text();
         let private = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| {
             key.error(match error {
                 _ if text.contains("ENCRYPTED") => "the key has a passphrase: remove it with `openssl pkey`",

@@ -6,8 +6,8 @@ use rustls::CertificateError;
 pub(super) const BAD_SIGNATURE: &str = "the certificate is not trusted: neither --ca-file nor the system trusts its \
     issuer's key, or that is RSA below 2048 bits; give the issuer's current certificate with --ca-file";
 
-const UNSUPPORTED_SIGNATURE: &str = "an issuer signs with an algorithm that PaxosKV does not support, such as ECDSA \
-    P-521, Ed448 or SHA-1: have the chain signed with P-256, P-384 or RSA and SHA-256 or SHA-384, or with Ed25519";
+const UNSUPPORTED_SIGNATURE: &str = "an issuer signs with an algorithm that this build does not support, such as \
+    Ed448, SHA-1 or P-521: have the chain signed with P-256, P-384 or RSA and SHA-256 or SHA-384, or with Ed25519";
 
 const UNKNOWN: &str = "the certificate chain is invalid: examine it with `openssl verify -x509_strict`";
 
