@@ -13,6 +13,7 @@
 //! | [`end`] | How a link ended, and when to redial |
 //! | [`dialing`] | Backoff and address eviction |
 //! | [`settings`] | Limits and timeouts |
+//! | [`Multiaddr`] | The host and port of a libp2p address |
 //! | [`ticket`] | Join tokens |
 //! | [`room`] | The wire protocol of the room relay |
 //! | [`random`](random()) | Secure random bytes |
@@ -48,6 +49,7 @@ pub mod hub;
 pub mod inbox;
 #[cfg(feature = "tasks")]
 pub mod link;
+mod multiaddr;
 #[cfg(feature = "noise")]
 pub mod noise;
 #[cfg(feature = "tasks")]
@@ -76,6 +78,7 @@ mod woken;
 pub use end::{LinkEnd, Redial};
 pub use goodbye::{CloseCode, Goodbye};
 pub use handshake::{Failure, Handshake};
+pub use multiaddr::Multiaddr;
 pub use preface::Preface;
 pub use random::{NONCE_LEN, NoRandomness, Nonce, random};
 pub use secret::{BadSecret, Secret};

@@ -8,6 +8,7 @@ use crate::dialing::backoff;
 
 /// Limits and timeouts for a transport's links. The defaults suit most deployments.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct LinkSettings {
     /// The maximum frame size, in bytes. A peer that exceeds it is disconnected. Default: 4 MiB.
     pub max_frame: usize,
