@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 pub(super) const NAME: &str = "bar";
 
 /// A lock outlasts a stall of the machine.
-pub(super) const GRACE: [&str; 2] = ["--session-grace", "30s"];
+pub(crate) const GRACE: [&str; 2] = ["--session-grace", "30s"];
 
 pub(super) fn fixture(commit: &str, file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../compat/fixtures").join(commit).join(file)

@@ -12,7 +12,6 @@ fn a_released_counting_lock_stays_full() {
     for commit in ["9b4f515e", "f597ab10"] {
         let (mut cluster, expected) = unpack(commit, "cluster.tar.gz");
         cluster.start_all();
-        assert_eq!(cluster.json(1, &["upgrade"])["finished"], true);
         assert_counting_lock(&cluster, &expected);
     }
 }

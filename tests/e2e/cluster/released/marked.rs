@@ -1,8 +1,8 @@
-//! Locks that were shared while an upgrade was unfinished, and so have a permanent marker.
+//! Stored locks that have a permanent marker.
 //!
 //! In the fixture, `vacant` has only its marker, `read` has two readers with a TTL, and `written` a writer in its gate.
 
-use paxoskv_harness::processes::{Cluster, until};
+use paxoskv_harness::processes::Cluster;
 use serde_json::{Value as Json, json};
 
 use super::backups::{assert_inspected, assert_restores};
@@ -67,29 +67,33 @@ pub(crate) fn assert_tokens_rise(cluster: &Cluster, expected: &Json) {
     }
 }
 
-fn assert_continue(cluster: &Cluster, expected: &Json) {
-    (1..=3).for_each(|seat| assert_held(cluster, seat, expected));
-    let reader = at(cluster, 3, "POST /v1/locks/read?shared=true&ttl=10m&wait=30s").is(200);
-    assert!(reader.json()["token"].as_u64().unwrap() > last_token(expected, "read"));
-    at(cluster, 1, &format!("DELETE /v1/locks/read?session={}", session_of(&reader))).is(204);
-    release_holders(cluster, expected);
-    assert_tokens_rise(cluster, expected);
+#[test]
+fn marked_locks_continue() {
+    let (mut cluster, expected) = unpack("f597ab10", "marked.tar.gz");
+    cluster.start_all();
+    (1..=3).for_each(|seat| assert_held(&cluster, seat, &expected));
+    let reader = at(&cluster, 3, "POST /v1/locks/read?shared=true&ttl=10m&wait=30s").is(200);
+    assert!(reader.json()["token"].as_u64().unwrap() > last_token(&expected, "read"));
+    at(&cluster, 1, &format!("DELETE /v1/locks/read?session={}", session_of(&reader))).is(204);
+    release_holders(&cluster, &expected);
+    assert_tokens_rise(&cluster, &expected);
 }
 
 #[test]
-fn marked_locks_continue_in_an_unfinished_upgrade() {
+fn marked_locks_can_be_stolen() {
     let (mut cluster, expected) = unpack("f597ab10", "marked.tar.gz");
     cluster.start_all();
-    assert_eq!(cluster.json(1, &["upgrade"])["finished"], false);
-    assert_continue(&cluster, &expected);
-}
-
-#[test]
-fn marked_locks_continue_after_the_upgrade_is_finished() {
-    let (mut cluster, expected) = unpack("f597ab10", "marked.tar.gz");
-    cluster.start_all();
-    finish_upgrade(&cluster);
-    assert_continue(&cluster, &expected);
+    for lock in ["vacant", "read", "written"] {
+        let thief =
+            at(&cluster, 1, &format!("POST /v1/locks/{lock}?steal=true&ttl=10m&wait=30s")).is(200).json();
+        assert!(thief["token"].as_u64().unwrap() > last_token(&expected, lock), "{lock}");
+        let listing = at(&cluster, 2, "GET /v1/locks?consistent").is(200).json();
+        let listed = listing["locks"].as_array().unwrap().iter().filter(|holder| holder["name"] == lock);
+        assert_eq!(listed.map(|holder| &holder["token"]).collect::<Vec<_>>(), [&thief["token"]]);
+    }
+    for holder in ["read", "written"].iter().flat_map(|lock| holders(&expected, lock)) {
+        at(&cluster, 3, &format!("PUT /v1/sessions/{}", holder["session"].as_str().unwrap())).is(404);
+    }
 }
 
 /// A backup has the markers, but not the holders.
@@ -100,11 +104,4 @@ fn marked_locks_reuse_no_token_after_a_restore() {
     assert_inspected(&backup, &expected);
     assert_restores(&mut cluster, &[backup.to_str().unwrap()], &expected);
     assert_tokens_rise(&cluster, &expected);
-}
-
-/// Retries, because a seat that has just started may not know the others' releases yet.
-pub(crate) fn finish_upgrade(cluster: &Cluster) {
-    until("the upgrade to finish", || {
-        (cluster.run(1, &["upgrade", "--finish"]).status == Some(0)).then_some(())
-    });
 }

@@ -3,11 +3,11 @@
 mod backups;
 mod content;
 mod credentials;
-pub(crate) mod finishing;
 mod fixtures;
+mod format_7;
 mod instances;
 mod locks;
 pub(crate) mod marked;
 mod stores;
 
-pub(crate) use fixtures::unpack;
+pub(crate) use fixtures::{GRACE, unpack};
