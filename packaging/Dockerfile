@@ -16,7 +16,7 @@ FROM rust:slim-trixie AS build
 RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev cmake && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
 COPY . .
-RUN cargo build --locked --release --package paxoskv && cp target/release/paxoskv /paxoskv
+RUN cargo build --locked --release --package paxoskv-cli && cp target/release/paxoskv /paxoskv
 
 FROM debian:trixie-slim
 COPY --from=build /paxoskv /usr/bin/paxoskv

@@ -83,15 +83,8 @@ fn site(options: &Options) -> Result<Site> {
         std::path::absolute(program)?
     } else {
         // No benchmark uses libp2p, which takes long to compile.
-        cargo(&[
-            "build",
-            "--profile=measure",
-            "--locked",
-            "--package=paxoskv",
-            "--no-default-features",
-            "--features=cli",
-        ])
-        .map_err(anyhow::Error::msg)?;
+        cargo(&["build", "--profile=measure", "--locked", "--package=paxoskv-cli", "--no-default-features"])
+            .map_err(anyhow::Error::msg)?;
         target().join("measure/paxoskv")
     };
     Site::new(program, &target().join("bench"))

@@ -11,13 +11,12 @@
 //! | Take a lock | [`Cluster::lock`], which gives a [`LockGuard`] |
 //! | Elect a leader, or register a unique name | [`Cluster::election`], [`Cluster::register`] |
 //! | Tie keys to a node's lifetime, or to a TTL | [`Cluster::session`], [`Cluster::open_session`] |
-//! | Operate the cluster | [`Cluster::status`], [`Cluster::resize`], [`Cluster::backup`], [`Cluster::upgrade`] |
+//! | Operate the cluster | [`Cluster::status`], [`Cluster::resize`], [`Cluster::backup`], [`Cluster::releases`] |
 //! | Let lock holders finish on shutdown | [`NativeNode::drain`] |
 //! | Get a lost quorum back | [`NativeNode::recover`] |
 //! | Test failover | [`testing::TestCluster`] |
 //!
-//! Most programs need only these ten types. The others are builders that the calls return, or are for operators and
-//! for custom stores and transports.
+//! Most programs need only these ten types. Most others are in [`calls`], [`types`], [`admin`] and [`host`].
 //!
 //! | Type | Purpose |
 //! |---|---|
@@ -82,23 +81,22 @@
 //! # Features
 //!
 //! This crate re-exports the API of `paxoskv-core`, which performs no I/O. It adds Tokio, durable storage and the
-//! transports, and builds the `paxoskv` binary.
+//! transports. The `paxoskv` binary is in the crate `paxoskv-cli`.
 //!
 //! | Feature | Enables | Default |
 //! |---|---|---|
-//! | `ws` | The WebSocket transport and [`native`], with ring for TLS | yes |
-//! | `libp2p` | The libp2p transport | yes |
-//! | `libp2p-behaviour` | Only [`start_in_swarm`](NativeBuilder::start_in_swarm), for your own swarm | with `libp2p` |
-//! | `quic` | QUIC for the libp2p transport | yes |
+//! | `ws-aws-lc-rs` | The WebSocket transport and [`native`], with aws-lc-rs for TLS, as in reqwest | yes |
+//! | `http-aws-lc-rs` | That, and the [HTTP API](NativeBuilder::http) | yes |
 //! | `disk` | Durable storage in a directory | yes |
-//! | `redb` | Conversion of the redb stores of earlier releases | yes |
-//! | `http` | The [HTTP API](NativeBuilder::http) | yes |
-//! | `ws-aws-lc-rs`, `http-aws-lc-rs` | `ws` and `http` with aws-lc-rs for TLS, as in reqwest | no |
-//! | `cli` | Dependencies of the `paxoskv` binary; applications should disable it | yes |
+//! | `ws`, `http` | The first two with ring for TLS; turn the default features off | no |
+//! | `libp2p` | The libp2p transport over TCP | no |
+//! | `quic` | That, also over QUIC | no |
+//! | `libp2p-websocket` | That, also over WebSocket, for browsers; libp2p then enables ring | no |
+//! | `libp2p-behaviour` | Only `NativeBuilder::start_in_swarm`, for your own swarm | no |
+//! | `redb` | Conversion of redb stores | no |
 
 #[cfg(feature = "disk")]
 pub mod backup;
-mod deprecated;
 #[cfg(feature = "_http")]
 mod http;
 pub mod json;
@@ -115,36 +113,68 @@ pub use paxoskv_core::storage;
 pub mod testing;
 mod timer;
 
-pub use deprecated::root::*;
-#[cfg(feature = "libp2p")]
-pub use native::FIRST_LIBP2P_PORT;
-#[cfg(feature = "_ws")]
-pub use native::{FIRST_PORT, Recovery, loopback_seats};
 #[cfg(feature = "_native")]
-pub use native::{NativeBuilder, NativeNode, StartError, data_folder, native};
+pub use native::{NativeBuilder, NativeNode, StartError, native};
 pub use paxoskv_core::recipes::{Leadership, LockGuard};
 pub use paxoskv_core::{
-    Backup, Bucket, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, ClusterId, Counters,
-    CreateBucket, DropBucket, Effect, Entry, Epoch, Erase, ErasePrefix, EraseReport, Erasure, Error, Expiry,
-    Found, Generation, Get, GetOr, Incarnation, IntoKey, IntoValue, Key, KeyId, KeyVersion, Keys, Lease,
-    Listed, Loss, Malformed, Messages, Monitor, NoTimer, NodeId, OpenSession, Opening, Owner, PrefixEvent,
-    PrefixMap, Put, Received, RegisterKey, Registration, RequestId, Roster, SavedKey, Seat, SeatRelease,
-    SeatState, SeatStatus, SendMessage, Session, SessionCall, SessionId, SessionInfo, SessionState, Settings,
-    Stamp, State, Status, StatusCall, Statuses, Storage, StoreId, Swap, SwapId, Timer, Transport, Update,
-    UpdateIf, Upgrade, UpgradeCall, Usage, Value, WallClock, Watch, WatchMap, WatchPrefix, Watched,
-    WithQuorum, codec, memory, recipes, replica::Contents, transport,
+    Chosen, Cluster, Effect, Erase, Error, Found, Generation, Key, KeyVersion, Listed, PrefixEvent,
+    PrefixMap, Put, Received, Registration, Session, Settings, State, Storage, Swap, Timer, Transport, Value,
+    codec, memory, recipes, transport,
 };
 #[cfg(feature = "_native")]
-pub use paxoskv_links::{BadSecret, LinkSettings, Secret, ticket};
+pub use paxoskv_links::{LinkSettings, Secret, ticket};
 #[cfg(feature = "libp2p-behaviour")]
 pub use paxoskv_transport_libp2p as libp2p;
 #[cfg(feature = "_ws")]
 pub use paxoskv_transport_ws as ws;
-pub use timer::TokioTimer;
-// For the binary; not a stable API.
-#[cfg(feature = "_ws")]
-#[doc(hidden)]
-pub use native::{bind_public, open_file_limit};
+
+/// The builders and streams that the methods of [`Cluster`] return, and the traits of their arguments.
+pub mod calls {
+    pub use paxoskv_core::{
+        Backup, CallMember, ChangeSeats, CreateBucket, DropBucket, ErasePrefix, Get, GetOr, IntoKey,
+        IntoValue, Keys, Messages, Monitor, OpenSession, Owner, RegisterKey, Releases, SendMessage,
+        SessionCall, StatusCall, Statuses, Update, UpdateIf, Watch, WatchMap, WatchPrefix, WithQuorum,
+    };
+}
+
+/// Identifiers, and the details of results and errors.
+pub mod types {
+    pub use paxoskv_core::{
+        Bucket, BucketKind, Entry, EraseReport, Erasure, Expiry, Incarnation, KeyId, Lease, Loss, Malformed,
+        NodeId, Opening, RequestId, SessionId, SessionInfo, SessionState, Stamp, SwapId, Watched,
+    };
+    #[cfg(feature = "_native")]
+    pub use paxoskv_links::BadSecret;
+}
+
+/// The state of a cluster and its seats, for operators.
+pub mod admin {
+    pub use paxoskv_core::replica::Contents;
+    pub use paxoskv_core::{
+        ClusterId, Counters, Epoch, Roster, SavedKey, Seat, SeatRelease, SeatState, SeatStatus, Status,
+        StoreId, Usage,
+    };
+
+    #[cfg(feature = "_ws")]
+    pub use crate::native::Recovery;
+}
+
+/// For programs that assemble a node themselves: the core's builder, timers, and the default ports and directories.
+pub mod host {
+    pub use paxoskv_core::{Builder, Moment, NoTimer, WallClock};
+
+    #[cfg(feature = "libp2p")]
+    pub use crate::native::FIRST_LIBP2P_PORT;
+    #[cfg(feature = "_native")]
+    pub use crate::native::data_folder;
+    #[cfg(feature = "_ws")]
+    pub use crate::native::{FIRST_PORT, loopback_seats};
+    // For the binary; not a stable API.
+    #[cfg(feature = "_ws")]
+    #[doc(hidden)]
+    pub use crate::native::{bind_public, open_file_limit};
+    pub use crate::timer::TokioTimer;
+}
 
 /// The crates whose types appear in this crate's signatures, in the versions that it uses.
 pub mod reexports {

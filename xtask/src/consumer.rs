@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use crate::certificate;
 use crate::files::{copy, empty_directory, read, write};
-use crate::markdown::{blocks, dependency_options};
+use crate::markdown::{blocks, dependency};
 use crate::published::{self, VERSION};
 use crate::run::{cargo_command, git, root, run, target};
 
@@ -26,24 +26,21 @@ fn cargo(application: &Path, arguments: &[&str]) -> Result<(), String> {
     run(cargo_command().args(arguments).current_dir(application).env("CARGO_TARGET_DIR", path("target")))
 }
 
-/// Adds the crate with the README's features, with the HTTP API and with the default features, and checks the
-/// versions and features that Cargo resolves.
+/// Adds the crate with the README's line and with all transports, and checks the versions and features that Cargo
+/// resolves.
 pub(crate) fn resolve() -> Result<(), String> {
-    let readme = read(&root().join("README.md"))?;
-    let (source, options) = (format!("version = {VERSION:?}"), dependency_options(&readme)?);
+    let (readme, source) = (read(&root().join("README.md"))?, format!("version = {VERSION:?}"));
     let locked = read(&root().join(SOURCE).join("Cargo.lock"))?;
-
-    for (name, options) in [("small", options.to_owned()), ("http", options.replace("\"ws", "\"http"))] {
-        let application = create(name, &format!("{source},{options}"))?;
-        cargo(&application, &["update", "--quiet", "--workspace"])?;
-        check_versions(&locked, &read(&application.join("Cargo.lock"))?)?;
-    }
+    let default = create("default", &dependency(&readme, &source)?)?;
+    cargo(&default, &["update", "--quiet", "--workspace"])?;
+    check_versions(&locked, &read(&default.join("Cargo.lock"))?)?;
 
     // libp2p pins wasm-bindgen. This is the remedy in `docs/start/rust.md`.
-    let full = create("full", &source)?;
+    let features = r#"features = ["libp2p-websocket", "quic", "redb"]"#;
+    let full = create("full", &format!("paxoskv = {{ {source}, {features} }}"))?;
     cargo(&full, &["update", "--quiet"])?;
     if preserves_order(&read(&full.join("Cargo.lock"))?) {
-        return Err("the default features enable serde_json/preserve_order in applications".into());
+        return Err("the crate enables serde_json/preserve_order in applications".into());
     }
     Ok(())
 }
@@ -62,10 +59,7 @@ pub(crate) fn build_chat() -> Result<(), String> {
     }
     empty_directory(&to)?;
     copy(&from.join("Cargo.lock"), &to.join("Cargo.lock"))?;
-    write(
-        &to.join("Cargo.toml"),
-        format!("{manifest}paxoskv = {{ {source},{} }}\n", dependency_options(&tutorial)?),
-    )?;
+    write(&to.join("Cargo.toml"), format!("{manifest}{}\n", dependency(&tutorial, &source)?))?;
     write(&to.join("src/main.rs"), blocks(&tutorial, "rust").collect::<Vec<_>>().join("\n\n"))?;
     cargo(&to, &["build"])?;
     check_versions(&read(&from.join("Cargo.lock"))?, &read(&to.join("Cargo.lock"))?)
@@ -73,12 +67,14 @@ pub(crate) fn build_chat() -> Result<(), String> {
 
 /// Builds and runs the application that [`resolve`] has created, its tests, and the test of the Rust tutorial.
 pub(crate) fn test() -> Result<(), String> {
-    let small = path("small");
-    write(&small.join("tests/failover.rs"), failover_test(&read(&root().join("docs/start/rust.md"))?)?)?;
-    certificate::self_signed(&small, &["127.0.0.1".to_owned()])?;
-    cargo(&small, &["run", "--locked"])?;
-    cargo(&small, &["test", "--locked", "--test", "failover"])?;
-    cargo(&path("http"), &["test", "--locked", "--test", "http"])
+    let application = path("default");
+    write(
+        &application.join("tests/failover.rs"),
+        failover_test(&read(&root().join("docs/start/rust.md"))?)?,
+    )?;
+    certificate::self_signed(&application, &["127.0.0.1".to_owned()])?;
+    cargo(&application, &["run", "--locked"])?;
+    cargo(&application, &["test", "--locked", "--test", "failover", "--test", "http"])
 }
 
 /// Installs the binary from a Git URL, and returns it. `long/dist` tests an optimised one.
@@ -86,7 +82,7 @@ pub(crate) fn install() -> Result<PathBuf, String> {
     let directory = path("installed");
     empty_directory(&directory)?;
     let mut cargo = cargo_command();
-    cargo.args(["install", "--locked", "--profile=test", "--git", &git_url()?, "paxoskv"]);
+    cargo.args(["install", "--locked", "--profile=test", "--git", &git_url()?, "paxoskv-cli"]);
     run(cargo.arg("--root").arg(&directory).arg("--target-dir").arg(published::target_directory()))?;
     Ok(directory.join("bin/paxoskv"))
 }
@@ -108,10 +104,7 @@ fn create(name: &str, dependency: &str) -> Result<PathBuf, String> {
         copy(&from.join(file), &to.join(file))?;
     }
     let manifest = read(&from.join("Cargo.toml"))?;
-    write(
-        &to.join("Cargo.toml"),
-        format!("{manifest}paxoskv = {{ {dependency} }}\n{}", published::patch()?),
-    )?;
+    write(&to.join("Cargo.toml"), format!("{manifest}{dependency}\n{}", published::patch()?))?;
     Ok(to)
 }
 

@@ -10,7 +10,7 @@ use crate::run::{cargo, target};
 use crate::{certificate, package};
 
 /// The same build as `cargo demo`, which compiles fastest.
-const BUILD: &str = "build --locked --profile demo --package paxoskv --no-default-features --features cli";
+const BUILD: &str = "build --locked --profile demo --package paxoskv-cli --no-default-features";
 
 /// An entry of the package that can be built alone.
 #[derive(Clone, Copy, ValueEnum)]

@@ -6,15 +6,15 @@ pub fn blocks<'a>(page: &'a str, language: &'a str) -> impl Iterator<Item = &'a 
     fenced.filter_map(move |block| Some(block.strip_prefix(language)?.split_once('\n')?.1))
 }
 
-/// The features of a page's dependency on `paxoskv`: all entries but the first, which is its source.
+/// A page's dependency on `paxoskv`, with `source` in place of the path to the clone.
 ///
 /// # Errors
 ///
 /// The page has no such dependency.
-pub fn dependency_options(page: &str) -> Result<&str, &'static str> {
-    let entries = page.lines().find_map(|line| line.strip_prefix("paxoskv = {")?.strip_suffix('}'));
-    let options = entries.and_then(|entries| Some(entries.split_once(',')?.1));
-    options.ok_or("the page has no line `paxoskv = { git = …, features = … }`")
+pub fn dependency(page: &str, source: &str) -> Result<String, &'static str> {
+    const PATH: &str = r#"path = "../paxoskv/node""#;
+    let line = page.lines().find(|line| line.starts_with("paxoskv = {") && line.contains(PATH));
+    Ok(line.ok_or("the page has no line `paxoskv = { path = … }`")?.replace(PATH, source))
 }
 
 /// A heading's anchor, as GitHub and mdBook derive it.

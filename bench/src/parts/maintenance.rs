@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use futures::future::try_join_all;
-use paxoskv::BucketKind;
+use paxoskv::types::BucketKind;
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use futures::StreamExt;
 use futures::future::{join_all, try_join_all};
-use paxoskv::BucketKind;
+use paxoskv::types::BucketKind;
 use tokio::time::{sleep, timeout};
 
 use crate::load::name;

@@ -79,17 +79,20 @@ impl Budget {
     }
 
     #[cfg(feature = "_ws")]
-    pub(crate) fn limit_ws(&self, config: WsConfig) -> WsConfig {
-        let link = LinkSettings { max_links: self.links, max_addresses: self.dials, ..config.link };
-        WsConfig { link, max_relays: self.relays, ..config }
+    pub(crate) fn limit_ws(&self, mut config: WsConfig) -> WsConfig {
+        config.link.max_links = self.links;
+        config.link.max_addresses = self.dials;
+        config.max_relays = self.relays;
+        config
     }
 
     /// libp2p allows two connections for each link and two for each handshake. The rest of its share is for dialling.
     #[cfg_attr(not(feature = "libp2p-behaviour"), allow(dead_code))]
-    pub(crate) fn limit_libp2p(&self, link: LinkSettings) -> LinkSettings {
-        let max_handshakes = link.max_handshakes.min(self.libp2p / 12);
-        let max_addresses = link.max_addresses.min(self.libp2p / 6);
-        LinkSettings { max_links: self.links, max_handshakes, max_addresses, ..link }
+    pub(crate) fn limit_libp2p(&self, mut link: LinkSettings) -> LinkSettings {
+        link.max_handshakes = link.max_handshakes.min(self.libp2p / 12);
+        link.max_addresses = link.max_addresses.min(self.libp2p / 6);
+        link.max_links = self.links;
+        link
     }
 
     #[cfg(feature = "_ws")]

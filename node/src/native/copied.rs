@@ -70,8 +70,8 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::TokioTimer;
     use crate::native::running::{entropy, monitor_seat};
+    use crate::timer::TokioTimer;
 
     const MINUTE: Duration = Duration::from_secs(60);
 

@@ -109,15 +109,13 @@ impl NativeBuilder {
             (None, None) => Identity::generate(),
         };
         let reachability = options.reachability(identity.peer_id())?;
-        let config = Libp2pConfig {
-            identity,
-            cluster: self.cluster.clone(),
-            secret: self.secret.clone(),
-            mdns: options.mdns.unwrap_or(self.peers.is_none()),
-            relay: options.relaying.unwrap_or(true),
-            link,
-            ..Libp2pConfig::default()
-        };
+        let mut config = Libp2pConfig::default();
+        config.identity = identity;
+        config.cluster = self.cluster.clone();
+        config.secret = self.secret.clone();
+        config.mdns = options.mdns.unwrap_or(self.peers.is_none());
+        config.relay = options.relaying.unwrap_or(true);
+        config.link = link;
         Ok((config, reachability))
     }
 
@@ -129,7 +127,7 @@ impl NativeBuilder {
         link: LinkSettings,
     ) -> Result<Libp2pTransport, StartError> {
         let (config, reachability) = self.swarm_config(folder, link)?;
-        Ok(Libp2pTransport::with_reachability(Libp2pConfig { listen, ..config }, reachability).await?)
+        Ok(Libp2pTransport::with_reachability(listening(config, listen), reachability).await?)
     }
 
     pub(super) async fn start_own_swarm(
@@ -140,10 +138,7 @@ impl NativeBuilder {
     ) -> Result<Libp2pTransport, StartError> {
         let (options, (config, reachability)) = (&self.libp2p, self.swarm_config(folder, link)?);
         let start = |listen| {
-            Libp2pTransport::with_reachability(
-                Libp2pConfig { listen, ..config.clone() },
-                reachability.clone(),
-            )
+            Libp2pTransport::with_reachability(listening(config.clone(), listen), reachability.clone())
         };
         match seat.filter(|_| options.listen.is_empty()) {
             None => return Ok(start(options.listen.clone()).await?),
@@ -227,4 +222,9 @@ fn free_port() -> Result<u16, StartError> {
 fn on_all_addresses(port: u16) -> Vec<String> {
     let ipv6 = TcpListener::bind((Ipv6Addr::UNSPECIFIED, 0)).ok().map(|_| "ip6/::");
     std::iter::once("ip4/0.0.0.0").chain(ipv6).map(|host| format!("/{host}/tcp/{port}")).collect()
+}
+
+fn listening(mut config: Libp2pConfig, listen: Vec<String>) -> Libp2pConfig {
+    config.listen = listen;
+    config
 }

@@ -257,7 +257,7 @@ impl NativeBuilder {
         self
     }
 
-    /// Sets the seat's [quota](crate::Builder::quota) in bytes.
+    /// Sets the seat's [quota](crate::host::Builder::quota) in bytes.
     ///
     /// Defaults to about a fifth of its disk space or its memory limit, whichever is less. A higher quota is capped at
     /// that share of the disk, and at twice that share of the memory.
@@ -303,7 +303,7 @@ impl NativeBuilder {
     }
 
     /// Sets a timeout for every call that names none, except waits for locks and watches. See
-    /// [`Builder::default_timeout`](crate::Builder::default_timeout). The HTTP API keeps its own timeouts.
+    /// [`Builder::default_timeout`](crate::host::Builder::default_timeout). The HTTP API keeps its own timeouts.
     pub fn default_timeout(mut self, timeout: Duration) -> Self {
         self.default_timeout = Some(timeout);
         self

@@ -90,7 +90,8 @@ impl ServerParts {
         _libp2p_queues: Option<Arc<Outstanding>>,
     ) -> Result<(WsTransport, Unserved), StartError> {
         let address = self.serving.address();
-        let config = WsConfig { listen: address, ..self.links.clone() };
+        let mut config = self.links.clone();
+        config.listen = address;
         let (transport, link_route) = WsTransport::with_tls(config, self.tls.clone())?;
         let join_addresses = match self.tls.has_certificate() {
             true => transport.addresses(),

@@ -73,10 +73,10 @@ async fn wait_for_ports(multiaddrs: &[String], is_exiting: &AtomicBool) {
 
 /// Why the port of a listen address such as `/ip4/127.0.0.1/tcp/7411` cannot be bound.
 fn bind_error(multiaddr: &str) -> Option<ErrorKind> {
-    let [_, _, ip, protocol, port, ..] = multiaddr.split('/').collect::<Vec<_>>()[..] else { return None };
-    let address = SocketAddr::new(ip.parse().ok()?, port.parse().ok()?);
+    let multiaddr = paxoskv_links::Multiaddr::parse(multiaddr)?;
+    let address = SocketAddr::new(multiaddr.ip()?, multiaddr.port);
     let error =
-        if protocol == "udp" { UdpSocket::bind(address).err() } else { TcpListener::bind(address).err() };
+        if multiaddr.is_udp { UdpSocket::bind(address).err() } else { TcpListener::bind(address).err() };
     error.map(|error| error.kind())
 }
 

@@ -183,13 +183,14 @@ impl NativeBuilder {
         if address.trim_start().starts_with('/') {
             #[cfg(feature = "libp2p-behaviour")]
             if self.is_in_swarm() || self.has_own_swarm() {
-                if cfg!(not(feature = "quic")) && self.has_own_swarm() && address.contains("/quic") {
-                    return Err(wrong(
-                        "this build does not support QUIC: build with --features quic, or join over TCP",
-                    ));
-                }
-                let parsed = address.parse::<paxoskv_transport_libp2p::address::Address>();
-                return parsed.map(drop).map_err(|error| wrong(&error.to_string()));
+                use paxoskv_transport_libp2p::address::{Address, missing_feature};
+                let parsed = address.parse::<Address>().map_err(|error| wrong(&error.to_string()))?;
+                return match missing_feature(&parsed.way).filter(|_| self.has_own_swarm()) {
+                    Some(feature) => {
+                        Err(wrong(&format!("enable the feature `{feature}` of paxoskv, or join over TCP")))
+                    }
+                    None => Ok(()),
+                };
             }
             return Err(wrong("it is a multiaddr, but libp2p is not enabled on this node"));
         }

@@ -193,9 +193,11 @@ impl NativeBuilder {
     }
 
     pub(super) fn server_parts(&mut self, serving: Serving, tls: Tls, budget: Budget) -> ServerParts {
+        let mut links = self.links.clone();
+        links.link = self.link_settings();
         ServerParts {
             serving,
-            links: budget.limit_ws(WsConfig { link: self.link_settings(), ..self.links.clone() }),
+            links: budget.limit_ws(links),
             routes: std::mem::take(&mut self.routes),
             tls,
             budget,

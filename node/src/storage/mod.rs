@@ -61,7 +61,6 @@ use std::task::Poll;
 use futures::channel::oneshot;
 use worker::{Job, Worker};
 
-pub use crate::deprecated::storage::*;
 pub use aside::Aside;
 pub use paxoskv_core::storage::*;
 #[cfg(feature = "_ws")]
@@ -235,8 +234,8 @@ const OLD: &str = "store.redb";
 #[cfg(not(feature = "redb"))]
 fn needs_redb(folder: &disk::Folder) -> StorageError {
     StorageError::Failed(format!(
-        "{} is from an earlier release, and this build cannot read it: use a build with the feature `redb`, \
-         such as the one from `cargo install --locked --path node`",
+        "{} is a redb store, which this build cannot convert: enable the feature `redb` of paxoskv, or \
+         install the binary with its default features",
         disk::Disk::place(folder, OLD)
     ))
 }

@@ -1,10 +1,8 @@
-//! The crate and its binary, as users see them. The tests share one binary to save compile time.
+//! The crate as its users see it. The tests share one binary to save compile time.
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
-#[cfg(feature = "cli")]
+#[cfg(all(feature = "_http", feature = "disk"))]
 mod embedding;
 mod json_text;
-#[cfg(feature = "cli")]
-mod program;
 #[cfg(feature = "disk")]
 mod storage;

@@ -17,8 +17,7 @@ use crate::markdown::{anchor, attributes, resolve};
 use crate::run::{all_errors, root, tracked_files};
 
 /// Pages that have to cite removed names.
-const HISTORICAL: &[&str] =
-    &["CHANGELOG.md", "docs/operations/older-releases.md", "docs/operations/upgrades.md"];
+const HISTORICAL: &[&str] = &["CHANGELOG.md"];
 
 /// Build outputs that pages may cite.
 const GENERATED: &[&str] = &["web/pkg"];

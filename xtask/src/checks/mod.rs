@@ -19,9 +19,6 @@ const ALL_TARGETS: &[&str] = &["--lib", "--bins", "--examples", "--benches", "--
 /// The native packages.
 const WORKSPACE: &[&str] = &["--workspace", rust_tabs::EXCLUDED[0], rust_tabs::EXCLUDED[1]];
 
-/// The crate with the features that the README recommends.
-const AS_IN_README: &[&str] = &["-p", "paxoskv", "--no-default-features", "--features", "ws-aws-lc-rs,disk"];
-
 /// The crate as an application with its own swarm has it.
 const BEHAVIOUR: &[&str] = &["-p", "paxoskv", "--no-default-features", "--features", "libp2p-behaviour,disk"];
 
@@ -39,7 +36,7 @@ pub fn advisories() -> Result<(), String> {
 }
 
 /// The lints with many dependencies of their own: the benchmark clients of other systems, libp2p for browsers, and
-/// the builds of `cargo demo`, of the README and of the libp2p behaviour alone.
+/// the builds of `cargo demo`, of libp2p without WebSocket, without the HTTP API, and of the libp2p behaviour alone.
 pub(crate) fn more_lints() -> Result<(), String> {
     let others = "--features=paxoskv-bench/others";
     let libp2p = [
@@ -52,13 +49,13 @@ pub(crate) fn more_lints() -> Result<(), String> {
         "--features=libp2p",
         "--lib",
     ];
-    let demo = ["-p", "paxoskv", "--no-default-features", "--features", "cli"];
     all_errors([
         clippy(&[WORKSPACE, ALL_TARGETS, &[others]].concat()),
         rustdoc(&[WORKSPACE, &["--bin=paxoskv-bench", "--examples", others]].concat()),
         clippy(&libp2p),
-        clippy(&demo),
-        clippy(AS_IN_README),
+        clippy(&["-p", "paxoskv-cli", "--no-default-features"]),
+        clippy(&["-p", "paxoskv", "--features", "libp2p"]),
+        clippy(&["-p", "paxoskv", "--no-default-features", "--features", "ws-aws-lc-rs,disk"]),
         clippy(BEHAVIOUR),
     ])
 }
@@ -72,16 +69,34 @@ pub(crate) fn formatting() -> Result<(), String> {
     all_errors([cargo(&["fmt", "--all", "--check"]), consumer, fuzz::check()])
 }
 
-/// Checks licences, bans and sources by `deny.toml`, and what the libp2p behaviour depends on.
+/// Checks licences, bans and sources by `deny.toml`, and what the library's features bring.
 pub(crate) fn dependencies() -> Result<(), String> {
     cargo(&["fetch", "--locked", "--quiet"])?;
     let deny = ["--locked", "--offline", "check", "licenses", "bans", "sources"];
-    all_errors([behaviour_is_small(), run(command(CARGO_DENY.need()?).args(deny))])
+    all_errors([behaviour_is_small(), has_one_tls_provider(), run(command(CARGO_DENY.need()?).args(deny))])
+}
+
+/// One line for each crate of a build: its name, its version and its features.
+fn tree(build: &[&str]) -> Result<String, &'static str> {
+    let tree = ["tree", "--locked", "--offline", "--edges=normal,build", "--prefix=none", "--format={p} {f}"];
+    output(cargo_command().args(tree).args(build)).ok_or("`cargo tree` failed")
+}
+
+/// With two providers, an application's calls of the default builders of rustls panic.
+fn has_one_tls_provider() -> Result<(), String> {
+    let crates = tree(&["-p", "paxoskv", "--features=libp2p,quic,redb"])?;
+    let mut features =
+        crates.lines().filter(|line| line.starts_with("rustls ")).flat_map(|line| line.split([' ', ',']));
+    match features.any(|feature| feature == "ring") {
+        true => {
+            Err("the library's defaults with `libp2p`, `quic` and `redb` enable ring beside aws-lc-rs".into())
+        }
+        false => Ok(()),
+    }
 }
 
 fn behaviour_is_small() -> Result<(), String> {
-    let tree = ["tree", "--locked", "--offline", "--edges", "normal,build", "--prefix", "none"];
-    let crates = output(cargo_command().args(tree).args(BEHAVIOUR)).ok_or("`cargo tree` failed")?;
+    let crates = tree(BEHAVIOUR)?;
     let mut names = crates.lines().filter_map(|line| line.split(' ').next());
     match names.find(|name| NOT_FOR_BEHAVIOUR.iter().any(|part| name.contains(part))) {
         Some(name) => {
@@ -102,7 +117,7 @@ pub(crate) fn clippy_native() -> Result<(), String> {
 /// The binary with the features of `cargo demo`. The other packages, features and targets give the dependencies the
 /// same features as in the first command, so they are not checked again. The long tier checks the binary on its own.
 fn clippy_demo() -> Result<(), String> {
-    let features = ["--no-default-features", "--features", "paxoskv/cli,paxoskv-web/ws,tokio/test-util"];
+    let features = ["--no-default-features", "--features", "paxoskv-web/ws,tokio/test-util"];
     let targets = ["--exclude", "paxoskv-bench", "--bin", "paxoskv", "--example", "echo"];
     clippy(&[WORKSPACE, &features, &targets].concat())
 }

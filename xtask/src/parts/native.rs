@@ -66,8 +66,12 @@ pub(super) fn benchmarks() -> Result<(), String> {
     run_tests(cargo_command().args(["test", "--locked", "-p", "paxoskv-bench"]))
 }
 
-/// In the workspace, other packages always select a TLS provider.
-pub(super) fn tls_without_features() -> Result<(), String> {
-    let package = ["-p", "paxoskv-transport-ws", "--no-default-features"];
-    run_tests(cargo_command().args(["test", "--locked", "--test", "native"]).args(package).arg("tls::"))
+/// TLS with ring, and with no provider. In the workspace, other packages always select aws-lc-rs.
+pub(super) fn other_tls_providers() -> Result<(), String> {
+    let test =
+        ["test", "--locked", "-p", "paxoskv-transport-ws", "--test", "native", "--no-default-features"];
+    all_errors(
+        ["--features=ring", "--features="]
+            .map(|features| run_tests(cargo_command().args(test).args([features, "tls::"]))),
+    )
 }

@@ -12,8 +12,8 @@ use crate::run::{all_errors, cargo_command, command, output, root, run, target};
 /// The version of every crate, and of the npm package.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The published crates that have a native API.
-pub(crate) const PUBLIC: [&str; 7] = [
+/// The published crates for native targets.
+pub(crate) const PUBLIC: [&str; 8] = [
     "paxoskv-sorted",
     "paxoskv-core",
     "paxoskv-links",
@@ -21,6 +21,7 @@ pub(crate) const PUBLIC: [&str; 7] = [
     "paxoskv-transport-webrtc",
     "paxoskv-transport-libp2p",
     "paxoskv",
+    "paxoskv-cli",
 ];
 
 /// The other published crate, for Rust applications in tabs.

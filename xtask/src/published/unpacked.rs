@@ -13,7 +13,8 @@ use crate::tools::setup::{self, WASM};
 pub(crate) fn check() -> Result<(), String> {
     setup::add_target(WASM)?;
     let crates = all()?;
-    let documentation = all_errors(crates.iter().map(document));
+    let documentation =
+        all_errors(crates.iter().filter(|package| package.name != "paxoskv-cli").map(document));
     let tests = run(cargo_in(&workspace()).args(["test", "--doc", "--workspace", "--no-fail-fast"]));
     all_errors([documentation, tests, tab_application()])
 }

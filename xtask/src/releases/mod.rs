@@ -33,7 +33,10 @@ fn packages() -> Result<(), String> {
     cargo(&package.into_iter().chain(which).collect::<Vec<_>>())?;
     // The Rust API for pages exists only on WebAssembly, and includes JavaScript files that the package must contain.
     setup::add_target(WASM)?;
-    let portable = PUBLIC.iter().filter(|name| **name != "paxoskv").flat_map(|name| ["-p", *name]);
+    let portable = PUBLIC
+        .iter()
+        .filter(|name| !["paxoskv", "paxoskv-cli"].contains(name))
+        .flat_map(|name| ["-p", *name]);
     let library = ["-p", "paxoskv-web", "--features=paxoskv-web/library", "--target", WASM];
     cargo(&package.into_iter().chain(portable).chain(library).collect::<Vec<_>>())
 }
@@ -50,5 +53,5 @@ fn macos() -> Result<(), String> {
     setup::add_target(MACOS)?;
     // Nothing is linked, so it does not matter that the few files of C are not compiled.
     let nothing = ["CC", "CXX", "AR", "RANLIB"].map(|tool| (format!("{tool}_aarch64_apple_darwin"), "true"));
-    run(cargo_command().args(["check", "--locked", "-p", "paxoskv", "--target", MACOS]).envs(nothing))
+    run(cargo_command().args(["check", "--locked", "-p", "paxoskv-cli", "--target", MACOS]).envs(nothing))
 }

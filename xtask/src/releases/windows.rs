@@ -19,8 +19,8 @@ __declspec(dllexport) BOOL WINAPI ProcessPrng(PBYTE bytes, SIZE_T length) {
 }
 ";
 
-/// The crates whose tests run there: the core, links, and the node with its store.
-const TESTED: [&str; 6] = ["-p", "paxoskv-core", "-p", "paxoskv-links", "-p", "paxoskv"];
+/// The crates whose tests run there: the core, links, the node with its store, and the binary.
+const TESTED: [&str; 8] = ["-p", "paxoskv-core", "-p", "paxoskv-links", "-p", "paxoskv", "-p", "paxoskv-cli"];
 
 /// Compiles the program and its tests for Windows, and runs them under Wine.
 ///
@@ -43,7 +43,7 @@ pub fn check() -> Result<(), String> {
     };
     // Wine has a file system of its own, on which to cut and change a store at every single byte takes hours.
     test(&["--lib", "--", "--include-ignored", "--skip", "storage::tests::bytes", "--skip", "more_seeds"])?;
-    test(&["--test", "public", "--", "--include-ignored", "program::"])
+    test(&["--test", "program", "--", "--include-ignored"])
 }
 
 /// Puts the library where the tests find it, and where the program does that they start.

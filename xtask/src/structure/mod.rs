@@ -6,7 +6,7 @@
 //!   The table of the layers is that section: a block of text, the highest layer first, one a line.
 //! * Policy: `replica/policy` names nothing with which it could vote, decide or answer. `registers` sets no timeout.
 //!
-//! Code that is for tests only may name everything. Any module may re-export its aliases from `deprecated`.
+//! Code that is for tests only may name everything.
 
 mod modules;
 mod order;
@@ -97,8 +97,7 @@ fn check_files(name: &str, texts: &BTreeMap<PathBuf, String>) -> Result<Vec<Stri
         let read =
             |file: &Path| texts.get(file).cloned().or_else(|| fs::read_to_string(root().join(file)).ok());
         let modules = Modules::read(file, &read)?;
-        let mut edges = modules.edges();
-        edges.retain(|edge| edge.to.first().is_none_or(|module| module != "deprecated"));
+        let edges = modules.edges();
         faults.extend(order::circles(&edges));
         if file.ends_with("lib.rs") {
             match order::layers(&texts[file]) {

@@ -1,7 +1,7 @@
 //! Three seats on one thread, on memory: what the core does by itself.
 
 use anyhow::Result;
-use paxoskv::TokioTimer;
+use paxoskv::host::TokioTimer;
 use paxoskv_core::Cluster;
 use paxoskv_core::memory::{MemoryStorage, Network};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::{IntoResponse, Json, Response};
-use paxoskv_core::{Counters, Health, SeatState, SeatStatus, Severity, Status, Upgrade};
+use paxoskv_core::{Counters, Health, SeatState, SeatStatus, Severity, Status};
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -47,19 +47,17 @@ pub(super) async fn check(State(served): State<Served>, rights: Rights) -> Resul
     rights.require(Need::Overview)?;
     let cluster = &served.cluster;
     let status = cluster.status().timeout(TIMEOUT).await?;
-    let (usage, upgrade, health, limits) = futures::join!(
+    let (usage, releases, health, limits) = futures::join!(
         timeout(TIMEOUT, cluster.usage()),
-        cluster.upgrade().timeout(TIMEOUT).into_future(),
+        cluster.releases().timeout(TIMEOUT).into_future(),
         timeout(TIMEOUT, cluster.health(false)),
         cluster.findings(TIMEOUT),
     );
-    let (upgrade, counters) = (upgrade.ok(), cluster.counters());
+    let (releases, counters) = (releases.unwrap_or_default(), cluster.counters());
     let health = health.ok().and_then(Result::ok).flatten();
 
     let mut findings = vec![of_seats(&status)];
     findings.extend(of_limits(limits.unwrap_or_default()));
-    // Only a quorum can tell that an upgrade is unfinished.
-    findings.extend(upgrade.as_ref().filter(|_| status.quorum).and_then(of_upgrade));
     findings.extend(of_clocks(counters.clock_skew));
     let mut report = objects::status_with_usage(&status, usage.ok().and_then(Result::ok).flatten());
     if let Some(health) = &health {
@@ -68,7 +66,6 @@ pub(super) async fn check(State(served): State<Served>, rights: Rights) -> Resul
     }
     findings.sort_by_key(|finding| Reverse(finding.level));
 
-    let releases = upgrade.map(|upgrade| upgrade.seats).unwrap_or_default();
     let describe = |seat| {
         let mut object = ordered::Json::of(seat);
         object["version"] = ordered::Json::of(&objects::version_of(seat, &releases));
@@ -132,14 +129,6 @@ fn of_limits(reported: Vec<paxoskv_core::Finding>) -> Vec<Finding> {
         findings.push(Finding::new("limits", Level::Ok, detail));
     }
     findings
-}
-
-/// The seats report mixed releases themselves, but not the last step of an upgrade.
-fn of_upgrade(upgrade: &Upgrade) -> Option<Finding> {
-    let detail = "the upgrade is not finished: `paxoskv upgrade --finish` enables the new features, \
-                  and ends downgrades";
-    let is_due = !upgrade.is_finished && upgrade.seats.iter().all(|seat| seat.is_upgraded);
-    is_due.then(|| Finding::new("releases", Level::Warning, detail))
 }
 
 fn of_clocks(skew: Duration) -> Option<Finding> {

@@ -23,9 +23,10 @@ pub(super) async fn status(State(served): State<Served>, rights: Rights) -> Resu
     let view = current(&served).await?;
     // An observer has to ask a seat, which may be unreachable.
     let usage = timeout(REPORT_TIMEOUT, served.cluster.usage());
-    let (usage, upgrade) = join(usage, served.cluster.upgrade().timeout(REPORT_TIMEOUT).into_future()).await;
+    let (usage, releases) =
+        join(usage, served.cluster.releases().timeout(REPORT_TIMEOUT).into_future()).await;
     let mut status = objects::status_with_usage(&view, usage.ok().and_then(Result::ok).flatten());
-    objects::add_versions(&mut status, &view, &upgrade.map(|upgrade| upgrade.seats).unwrap_or_default());
+    objects::add_versions(&mut status, &view, &releases.unwrap_or_default());
     if let Ok(Ok(Some(health))) = timeout(within(None), served.cluster.health(false)).await {
         objects::add_health(&mut status, &health);
     }

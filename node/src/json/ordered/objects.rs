@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, UNIX_EPOCH};
 
 use paxoskv_core::{
-    Chosen, Found, Health, Key, Listed, SeatRelease, SeatState, SeatStatus, State, Status, Upgrade, Usage,
+    Chosen, Found, Health, Key, Listed, SeatRelease, SeatState, SeatStatus, State, Status, Usage,
 };
 #[cfg(feature = "_http")]
 use paxoskv_core::{EraseReport, Expiry, SessionId};
@@ -172,14 +172,6 @@ pub fn add_versions(object: &mut Json, status: &Status, releases: &[SeatRelease]
         object
     };
     object["seats"] = Json::Array(status.seats.iter().map(with_version).collect());
-}
-
-/// The state of an upgrade.
-pub fn upgrade(upgrade: &Upgrade) -> Json {
-    let seat = |SeatRelease { seat, state, version, is_upgraded, .. }: &SeatRelease| object!({ "seat": seat.get(), "state": Json::of(state), "version": version.as_ref(), "upgraded": *is_upgraded });
-    let seats: Vec<Json> = upgrade.seats.iter().map(seat).collect();
-    let clients: Vec<String> = upgrade.old_clients.iter().map(ToString::to_string).collect();
-    object!({ "finished": upgrade.is_finished, "seats": seats, "old_clients": Json::of(&clients) })
 }
 
 /// Adds the cluster's warnings to a status, if there are any.

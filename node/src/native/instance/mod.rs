@@ -69,7 +69,8 @@ impl NativeBuilder {
             NativeBuilder { default_timeout: self.default_timeout, ..self.node_of_instance(None, &tls) };
         let client = client.routes(routes).start_parts().await?.0;
         let unclaimed = attempt.guard(&client);
-        let links = WsConfig { max_relays: 0, ..self.links.clone() };
+        let mut links = self.links.clone();
+        links.max_relays = 0;
         let has_probes = cfg_select! { feature = "_http" => self.http, _ => false };
         let (transport, reports) = WsTransport::with_tls(links, tls.clone())?;
         let network =

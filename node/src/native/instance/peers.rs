@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use paxoskv_links::Multiaddr;
 use paxoskv_transport_ws::peers::Peers;
 
 #[derive(Clone)]
@@ -12,44 +13,8 @@ pub(super) struct List {
     multiaddrs: Vec<Multiaddr>,
 }
 
-/// A multiaddr that can be listed.
-#[derive(Clone)]
-struct Multiaddr {
-    /// `ip4`, `dns6` and so on.
-    kind: String,
-    host: String,
-    port: u16,
-    is_quic: bool,
-}
-
-impl Multiaddr {
-    fn parse(text: &str) -> Option<Self> {
-        let (kind, host, port, is_quic) = match text.split('/').collect::<Vec<_>>()[..] {
-            ["", kind, host, "tcp", port] => (kind, host, port, false),
-            ["", kind, host, "udp", port, "quic-v1"] => (kind, host, port, true),
-            _ => return None,
-        };
-        let host = match (kind, host.parse()) {
-            ("ip4", Ok(ip @ IpAddr::V4(_))) | ("ip6", Ok(ip @ IpAddr::V6(_))) => ip.to_string(),
-            ("dns" | "dns4" | "dns6", Err(_)) => host.to_ascii_lowercase(),
-            _ => return None,
-        };
-        Some(Self { kind: kind.into(), host, port: port.parse().ok().filter(|port| *port != 0)?, is_quic })
-    }
-
-    fn authority(&self) -> String {
-        let Self { kind, host, port, .. } = self;
-        if kind == "ip6" { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
-    }
-
-    fn text(&self) -> String {
-        let Self { kind, host, port, is_quic } = self;
-        if *is_quic {
-            format!("/{kind}/{host}/udp/{port}/quic-v1")
-        } else {
-            format!("/{kind}/{host}/tcp/{port}")
-        }
-    }
+fn can_be_listed(Multiaddr { port, is_udp, rest, .. }: &Multiaddr) -> bool {
+    *port != 0 && rest == if *is_udp { "/quic-v1" } else { "" }
 }
 
 impl List {
@@ -63,17 +28,17 @@ impl List {
             if !text.starts_with('/') {
                 return Err("the list mixes multiaddrs and WebSocket addresses: use one kind".into());
             }
-            multiaddrs.push(Multiaddr::parse(text).ok_or_else(|| {
+            multiaddrs.push(Multiaddr::parse(text).filter(can_be_listed).ok_or_else(|| {
                 format!(
                     "expected a multiaddr such as /ip4/10.0.0.1/tcp/7411 or /dns4/app1/udp/7411/quic-v1, without a \
                      peer ID, not {text:?}"
                 )
             })?);
         }
-        if multiaddrs.iter().any(|other| other.is_quic != multiaddrs[0].is_quic) {
+        if multiaddrs.iter().any(|other| other.is_udp != multiaddrs[0].is_udp) {
             return Err("the list mixes TCP and QUIC: list each instance once, and use one kind".into());
         }
-        if multiaddrs[0].is_quic && cfg!(not(feature = "quic")) {
+        if multiaddrs[0].is_udp && cfg!(not(feature = "quic")) {
             return Err("this build does not support QUIC: build with --features quic, or use TCP".into());
         }
         let hosts = Peers::parse(&Vec::from_iter(multiaddrs.iter().map(Multiaddr::authority)))?;
@@ -86,19 +51,18 @@ impl List {
 
     #[cfg(feature = "libp2p")]
     pub(super) fn is_quic(&self) -> bool {
-        self.multiaddrs.iter().any(|multiaddr| multiaddr.is_quic)
+        self.multiaddrs.iter().any(|multiaddr| multiaddr.is_udp)
     }
 
-    /// Whether the peer at `index` may have this IP address. A multiaddr can limit a name to IPv4 or IPv6.
+    /// Whether the peer at `index` may have this IP address.
     pub(super) fn allows(&self, index: usize, ip: IpAddr) -> bool {
-        let excluded = if ip.to_canonical().is_ipv4() { '6' } else { '4' };
-        self.multiaddrs.get(index).is_none_or(|multiaddr| !multiaddr.kind.ends_with(excluded))
+        self.multiaddrs.get(index).is_none_or(|multiaddr| multiaddr.allows(ip))
     }
 
     /// See [`Peers::configured`].
     pub(super) fn configured(&self) -> Vec<String> {
         if self.is_libp2p() {
-            self.multiaddrs.iter().map(Multiaddr::text).collect()
+            self.multiaddrs.iter().map(Multiaddr::to_string).collect()
         } else {
             self.hosts.configured()
         }
@@ -110,8 +74,9 @@ impl List {
         let Some(first) = self.multiaddrs.first() else {
             return self.hosts.spelled(vec![ip.to_string()]).concat();
         };
-        let kind = if ip.is_ipv4() { "ip4" } else { "ip6" }.into();
-        Multiaddr { kind, host: ip.to_string(), port: at.port(), is_quic: first.is_quic }.text()
+        let mut multiaddr = first.with_ip(ip);
+        multiaddr.port = at.port();
+        multiaddr.to_string()
     }
 }
 

@@ -90,7 +90,8 @@ pub(super) async fn ask(
 ) -> Result<Vec<u8>, String> {
     address.parse::<Address>().map_err(|error| error.to_string())?;
     // Without a cluster name, it can learn that the peer has another one.
-    let config = Libp2pConfig { secret, mdns: false, relay: false, ..Libp2pConfig::default() };
+    let mut config = Libp2pConfig::default();
+    (config.secret, config.mdns, config.relay) = (secret, false, false);
     let mut transport = Libp2pTransport::new(config).await.map_err(|error| error.to_string())?;
     transport.mute_dial_warnings();
     transport.dial(&[address.to_owned()]);

@@ -25,7 +25,9 @@ async fn fill(directory: &Path) {
 }
 
 async fn until_up(node: &NativeNode, seats: usize) {
-    let up = |status: paxoskv::Status| status.seats.iter().filter(|s| s.is_up() && s.store.is_some()).count();
+    let up = |status: paxoskv::admin::Status| {
+        status.seats.iter().filter(|s| s.is_up() && s.store.is_some()).count()
+    };
     assert!(timeout(LIMIT, node.cluster().statuses().any(async |status| up(status) == seats)).await.unwrap());
 }
 

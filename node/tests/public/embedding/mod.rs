@@ -14,9 +14,10 @@ mod updates;
 
 #[test]
 fn the_types_in_signatures_can_be_named() {
-    use paxoskv::{
-        CallMember, Cluster, Counters, Messages, Received, SendMessage, Session, SessionId, reexports,
-    };
+    use paxoskv::admin::Counters;
+    use paxoskv::calls::{CallMember, Messages, SendMessage};
+    use paxoskv::types::SessionId;
+    use paxoskv::{Cluster, Received, Session, reexports};
 
     let _: fn(&Cluster) -> Counters = Cluster::counters;
     let _: fn(&Session) -> Messages = Session::messages;
@@ -24,5 +25,5 @@ fn the_types_in_signatures_can_be_named() {
     let _: fn(&Cluster, SessionId) -> (SendMessage, CallMember) =
         |node, to| (node.send(to, ""), node.call(to, ""));
     let _ = paxoskv::native("test").routes(reexports::axum::Router::new());
-    assert_eq!(paxoskv::Loss::Ended.to_string(), "the session has ended");
+    assert_eq!(paxoskv::types::Loss::Ended.to_string(), "the session has ended");
 }

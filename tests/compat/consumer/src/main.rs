@@ -19,6 +19,12 @@ async fn main() -> Result<(), Box<dyn Error>> {
     assert_eq!(stored, b"\xa2\x61b\x01\x61a\x02");
     assert_eq!(paxoskv::json::display(&stored), r#"{"b":1,"a":2}"#);
 
+    std::fs::create_dir_all("redb")?;
+    std::fs::write("redb/store.redb", "")?;
+    let node = paxoskv::native("consumer").cluster_size(1).seat(1).data("redb").listen("127.0.0.1:0");
+    let refusal = node.start().await.err().ok_or("a redb store was passed over")?;
+    assert!(refusal.to_string().contains("the feature `redb`"), "{refusal}");
+
     tokio::time::timeout(Duration::from_secs(120), over_tls()).await?
 }
 

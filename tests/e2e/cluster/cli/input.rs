@@ -5,14 +5,17 @@ use paxoskv::ticket::Ticket;
 use crate::cli::options::{Desk, SECRET, assert_reports};
 
 /// A line as Windows programs save it, with the name of each encoding.
-fn encodings(line: &str) -> [(&'static str, Vec<u8>); 4] {
+fn encodings(line: &str) -> [(&'static str, Vec<u8>); 3] {
     let marked = format!("\u{feff}{line}\r\n");
     [
         ("BOM", marked.clone().into_bytes()),
         ("UTF-16", marked.encode_utf16().flat_map(u16::to_le_bytes).collect()),
         ("UTF-16", marked.encode_utf16().flat_map(u16::to_be_bytes).collect()),
-        ("UTF-16", line.encode_utf16().flat_map(u16::to_le_bytes).collect()),
     ]
+}
+
+fn unmarked_utf16(line: &str) -> (&'static str, Vec<u8>) {
+    ("UTF-16", line.encode_utf16().flat_map(u16::to_le_bytes).collect())
 }
 
 #[test]
@@ -70,7 +73,7 @@ fn reports_the_position_of_invalid_json() {
 #[test]
 fn warns_about_the_encoding_of_a_value() {
     let desk = Desk::new();
-    for (name, bytes) in encodings("hello") {
+    for (name, bytes) in encodings("hello").into_iter().chain([unmarked_utf16("hello")]) {
         desk.save("f", bytes);
         desk.warns("set k @f", name);
     }
@@ -97,6 +100,8 @@ fn reads_configuration_in_any_encoding() {
     }
     desk.save("c.toml", b"\ndefault = '\xe4'");
     assert!(desk.run("get k --config c.toml").failed(2).contains("line 2 column 12"));
+    desk.save("c.toml", unmarked_utf16("default = 'a'").1);
+    assert!(desk.run("get k --config c.toml").failed(2).contains("UTF-16 without a byte order mark"));
 }
 
 #[test]
@@ -108,7 +113,7 @@ fn runs_a_script_with_a_byte_order_mark() {
 fn warns_about_stray_bytes_in_a_secret_and_keeps_them() {
     let desk = Desk::new();
     let spaced = [format!("{SECRET} \r\n"), format!("\t{SECRET}")].map(|text| ("a space", text.into_bytes()));
-    for (name, bytes) in encodings(SECRET).into_iter().chain(spaced) {
+    for (name, bytes) in encodings(SECRET).into_iter().chain(spaced).chain([unmarked_utf16(SECRET)]) {
         desk.save("other", &bytes);
         let printed = desk.warns("ticket --read-only --secret-file other", name);
         // A ticket carries the same bytes without a file, so it must sign the same pass.

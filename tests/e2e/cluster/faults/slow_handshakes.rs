@@ -21,10 +21,19 @@ const SPEED_UP: u32 = 4;
 const DELAY: Duration = Duration::from_secs(2);
 
 fn settings() -> LinkSettings {
-    LinkSettings {
-        handshake_timeout: LinkSettings::default().handshake_timeout / SPEED_UP,
-        ..quick_retries()
-    }
+    with_timeout(LinkSettings::default().handshake_timeout / SPEED_UP)
+}
+
+fn with_timeout(handshake_timeout: Duration) -> LinkSettings {
+    let mut link = quick_retries();
+    link.handshake_timeout = handshake_timeout;
+    link
+}
+
+fn ws_config(link: LinkSettings, listen: Option<std::net::SocketAddr>) -> WsConfig {
+    let mut config = WsConfig::default();
+    (config.link, config.listen, config.secret) = (link, listen, secret("secret"));
+    config
 }
 
 async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf) {
@@ -64,28 +73,28 @@ async fn link<T: Transport>(dialer: &mut Observed<T>, listener: &mut Observed<T>
 
 #[tokio::test]
 async fn websockets_link_directly_and_through_a_relay() {
-    let config = || WsConfig { link: settings(), secret: secret("secret"), ..WsConfig::default() };
+    let config = |listen| ws_config(settings(), listen);
     let dialing = |config| Observed { transport: WsTransport::new(config).unwrap().0 };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let at = listener.local_addr().unwrap();
-    let (transport, route) = WsTransport::new(WsConfig { listen: Some(at), ..config() }).unwrap();
+    let (transport, route) = WsTransport::new(config(Some(at))).unwrap();
     tokio::spawn(serve(listener, route));
-    let (mut relay, mut behind) =
-        (Observed { transport }, dialing(WsConfig { wait_at_relays: true, ..config() }));
+    let mut waiting = config(None);
+    waiting.wait_at_relays = true;
+    let (mut relay, mut behind) = (Observed { transport }, dialing(waiting));
     link(&mut behind, &mut relay, format!("ws://127.0.0.1:{}", delayed(at.port()).await)).await;
     let relayed = behind.transport.addresses().remove(0);
-    link(&mut dialing(config()), &mut behind, relayed).await;
+    link(&mut dialing(config(None)), &mut behind, relayed).await;
 }
 
 #[tokio::test]
 async fn websockets_link_although_a_round_trip_exceeds_the_handshake_timeout() {
-    let short = LinkSettings { handshake_timeout: DELAY / SPEED_UP * 3 / 2, ..quick_retries() };
-    let config = || WsConfig { link: short.clone(), secret: secret("secret"), ..WsConfig::default() };
+    let config = |listen| ws_config(with_timeout(DELAY / SPEED_UP * 3 / 2), listen);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let at = listener.local_addr().unwrap();
-    let (transport, route) = WsTransport::new(WsConfig { listen: Some(at), ..config() }).unwrap();
+    let (transport, route) = WsTransport::new(config(Some(at))).unwrap();
     tokio::spawn(serve(listener, route));
-    let (mut dialer, _) = WsTransport::new(config()).unwrap();
+    let (mut dialer, _) = WsTransport::new(config(None)).unwrap();
     dialer.dial(&[format!("ws://127.0.0.1:{}", delayed(at.port()).await)]);
     let mut listener = Observed { transport };
     let up = listener.until(|event| matches!(event, Event::Up { .. }).then_some(()));
@@ -94,8 +103,9 @@ async fn websockets_link_although_a_round_trip_exceeds_the_handshake_timeout() {
 
 async fn libp2p(listen: Vec<String>, link: LinkSettings) -> Observed<Libp2pTransport> {
     let (cluster, secret, wait_at_relays) = (Some("test".into()), secret("secret"), listen.is_empty());
-    let config =
-        Libp2pConfig { listen, cluster, secret, link, wait_at_relays, mdns: false, ..Default::default() };
+    let mut config = Libp2pConfig::default();
+    (config.listen, config.cluster, config.secret) = (listen, cluster, secret);
+    (config.link, config.wait_at_relays, config.mdns) = (link, wait_at_relays, false);
     Observed { transport: Libp2pTransport::new(config).await.unwrap() }
 }
 
@@ -149,7 +159,7 @@ async fn delayed_udp(port: u16, delay: Duration) -> u16 {
 async fn quic_links_although_a_round_trip_exceeds_five_seconds() {
     let (port, address) = (free_port(), |port| format!("/ip4/127.0.0.1/udp/{port}/quic-v1"));
     let mut listener = libp2p(vec![address(port)], quick_retries()).await;
-    let patient = LinkSettings { handshake_timeout: PATIENCE, ..quick_retries() };
+    let patient = with_timeout(PATIENCE);
     let mut dialer = libp2p(vec![], patient).await;
     dialer.transport.dial(&[address(delayed_udp(port, Duration::from_millis(2_600)).await)]);
     let up =

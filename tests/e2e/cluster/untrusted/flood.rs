@@ -163,21 +163,26 @@ async fn asked<T: Transport>(at: impl Fn(&Cluster) -> String, peer: impl AsyncFn
 
 /// Reads no further while a single byte waits for the core.
 fn deaf_link() -> LinkSettings {
-    LinkSettings { inbound_bytes: 1, ..LinkSettings::default() }
+    let mut link = LinkSettings::default();
+    link.inbound_bytes = 1;
+    link
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_not_read_over_libp2p_is_bounded() {
-    let deaf = || Libp2pConfig { link: deaf_link(), mdns: false, ..Libp2pConfig::default() };
+    let mut deaf = Libp2pConfig::default();
+    (deaf.link, deaf.mdns) = (deaf_link(), false);
     let grown =
-        asked(|cluster| cluster.multiaddr(1), async || Libp2pTransport::new(deaf()).await.unwrap()).await;
+        asked(|cluster| cluster.multiaddr(1), async || Libp2pTransport::new(deaf.clone()).await.unwrap())
+            .await;
     assert!(grown < 400);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_not_read_over_websocket_is_bounded() {
-    let deaf = || WsConfig { link: deaf_link(), ..WsConfig::default() };
+    let mut deaf = WsConfig::default();
+    deaf.link = deaf_link();
     let at = |cluster: &Cluster| format!("ws://{}", cluster.address(1));
-    let grown = asked(at, async || WsTransport::new(deaf()).unwrap().0).await;
+    let grown = asked(at, async || WsTransport::new(deaf.clone()).unwrap().0).await;
     assert!(grown < 400);
 }

@@ -252,9 +252,9 @@ fn a_seat_joins_a_node_filled_by_peers_that_never_send_hello() {
 async fn a_node_dials_out_while_stalled_handshakes_fill_its_libp2p_listener() {
     let cluster = Cluster::default();
     let start = async |seat| {
-        let mut config =
-            Libp2pConfig { listen: vec![cluster.multiaddr(seat)], mdns: false, ..Default::default() };
-        config.link = LinkSettings { max_handshakes: 4, handshake_timeout: 10 * PATIENCE, ..quick_retries() };
+        let mut config = Libp2pConfig::default();
+        (config.listen, config.mdns, config.link) = (vec![cluster.multiaddr(seat)], false, quick_retries());
+        (config.link.max_handshakes, config.link.handshake_timeout) = (4, 10 * PATIENCE);
         Observed { transport: Libp2pTransport::new(config).await.unwrap() }
     };
     let (mut full, mut seat) = (start(1).await, start(2).await);

@@ -56,13 +56,11 @@ struct Member {
 impl Member {
     async fn new(number: u8, cluster: &Cluster, secret: &str) -> Self {
         let name = cluster.name().to_owned();
-        let config = Libp2pConfig {
-            cluster: Some(name.clone()),
-            secret: Some(Secret::new(secret.as_bytes()).unwrap()),
-            mdns: false,
-            link: LinkSettings { backoff_cap: Duration::from_millis(100), ..LinkSettings::default() },
-            ..Libp2pConfig::default()
-        };
+        let mut config = Libp2pConfig::default();
+        config.cluster = Some(name.clone());
+        config.secret = Some(Secret::new(secret.as_bytes()).unwrap());
+        config.mdns = false;
+        config.link.backoff_cap = Duration::from_millis(100);
         let transport = Libp2pTransport::new(config).await.unwrap();
         Self { transport, node: NodeId([number; 16]), cluster: name }
     }

@@ -55,7 +55,7 @@ fn build() -> PathBuf {
     }
     cargo.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
     // This selects the same features as plain `cargo test`, after which there is nothing left to compile.
-    cargo.args(["test", "--quiet", "--no-run", "--test", "public", "--profile", profile]);
+    cargo.args(["test", "--quiet", "--no-run", "--test", "program", "--profile", profile]);
     cargo.arg("--target-dir").arg(folder.parent().unwrap());
     let output = cargo.output().expect("cargo runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -23,7 +23,7 @@ const COMPLETIONS: [(&str, &str); 5] = [
 
 pub(super) fn build(directory: &Path) -> Result<(), String> {
     let triple = install_target()?;
-    cargo(&["build", "--locked", "--release", "-p", "paxoskv", "--bin", "paxoskv", "--target", &triple])?;
+    cargo(&["build", "--locked", "--release", "-p", "paxoskv-cli", "--target", &triple])?;
 
     let (staging, name) = (target().join("archive"), format!("paxoskv-{VERSION}-{triple}"));
     empty_directory(&staging)?;
