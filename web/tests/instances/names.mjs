@@ -70,6 +70,7 @@ const SCENARIOS = {
 
   async cluster() {
     const { join } = await import("../../pkg/node.js");
+    const { dial } = await import("../../pkg/node/socket.js");
     const sockets = [];
     subscribe("net.client.socket", ({ socket }) => sockets.push(socket));
     const peers = [1, 2, 3].map((n) => (records.set(`app${n}.two.test`, [`127.0.2.${n}`]), `app${n}:7401`));
@@ -80,11 +81,13 @@ const SCENARIOS = {
     assert.deepEqual(await lockAtEach(), [true, true, true]);
     const broken = sockets.splice(0).map((socket) => socket.destroy());
     assert.notEqual(broken.length, 0);
-    // No instance has a quorum until it has connected again.
     assert.deepEqual(await lockAtEach(), [true, true, true]);
+    assert(sockets.some((socket) => socket.bytesRead > 0), "no instance has connected again");
+    // Instances may have dialled each other's IP addresses instead.
+    await new Promise((onopen, onclose) => Object.assign(dial(`ws://${peers[0]}/ws`), { onopen, onclose }));
   },
 };
 
 configure("nsswitch.conf", "hosts: files dns");
 // The test ends this process, which cannot exit while its pool is full.
-console.log(JSON.stringify(await SCENARIOS[scenario]().then(() => "passed", (error) => error.stack)));
+console.log(JSON.stringify(await SCENARIOS[scenario]().then(() => "passed", (error) => error.stack ?? error)));
