@@ -61,8 +61,6 @@ impl Site {
             let html = BARE.replace("/pkg/", &format!("/bundled/{entry}"));
             std::fs::write(folder.path().join(page), html).unwrap();
         }
-        // The entry for tabs loads these bindings on demand.
-        std::fs::copy(package.join("ws/glue.js"), folder.path().join("bundled/ws/glue.js")).unwrap();
         Self::of(folder)
     }
 

@@ -9,7 +9,7 @@ use paxoskv_browsers::{Browser, Kind, Site};
 use paxoskv_harness::network::Network;
 use paxoskv_harness::processes::{Process, instead};
 use tempfile::TempDir;
-use xtask::markdown::{blocks, dependency_options};
+use xtask::markdown::{blocks, dependency};
 use xtask::published::{self, VERSION};
 use xtask::run::{cargo_command, root, run};
 
@@ -95,8 +95,7 @@ fn rust_instances_take_turns() {
     let project = TempDir::new().unwrap();
     let dependencies = only(blocks(README, "toml"));
     let from_clone = dependencies.lines().find(|line| line.starts_with("paxoskv =")).unwrap();
-    let from_registry =
-        format!("paxoskv = {{ version = {VERSION:?},{}}}", dependency_options(README).unwrap());
+    let from_registry = dependency(README, &format!("version = {VERSION:?}")).unwrap();
     let dependencies = dependencies.replace(from_clone, &from_registry);
     let patch = published::patch().unwrap();
     let manifest = format!("[package]\nname = \"app\"\nedition = \"2024\"\n\n{dependencies}\n{patch}");

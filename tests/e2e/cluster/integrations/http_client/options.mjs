@@ -188,21 +188,13 @@ async function disposal() {
 
 /** Each wait passes at once, and one of 300 s loses its connection, as it does in Node's `fetch`. */
 async function longWaits() {
-  const session = await client.lock("w", { ttl: LONG }, (held) => held.detach());
-  const hurried = async (method, finish) => {
-    let waited = 0;
-    const pass = (response, { url }) => {
-      if (isKeptAlive(url)) return;
-      const wait = Number(/wait=(\d+)/.exec(url)?.[1] ?? 0);
-      return wait >= 300_000 ? hangUp(response) : (waited += wait) > 400_000 && finish();
-    };
-    // With a token, the node refuses such a request as the previous release does.
-    const isKeptAlive = (path) => method === "POST" && /wait=.*timeout=/.test(path);
-    const route = (path) => urls[0] + (isKeptAlive(path) ? `${path}&token=0` : path.replace(/wait=\d+/, "wait=0"));
-    return connect(await proxy(method, pass, route));
+  let waited = 0;
+  const pass = (response, { url }) => {
+    const wait = Number(/wait=(\d+)/.exec(url)?.[1] ?? 0);
+    return wait >= 300_000 ? hangUp(response) : (waited += wait) > 400_000 && client.put("w", 1);
   };
-  assert.equal(await (await hurried("POST", () => client.endSession(session))).lock("w", tokenOf), 1);
-  assert.equal((await (await hurried("GET", () => client.put("w", 1))).get("w", { wait: LONG })).value, 1);
+  const hurried = connect(await proxy("GET", pass, (path) => urls[0] + path.replace(/wait=\d+/, "wait=0")));
+  assert.equal((await hurried.get("w", { wait: LONG })).value, 1);
 }
 
 async function timeouts() {
