@@ -37,7 +37,6 @@
 //! A module depends only on modules below it. Modules on the same line do not depend on each other.
 //!
 //! ```text
-//! deprecated
 //! instance, metrics, recipes, room
 //! api
 //! driver
@@ -54,7 +53,6 @@
 //!
 //! | Layer | Contents |
 //! |---|---|
-//! | `deprecated` | Aliases for names from earlier releases; any module may re-export its own |
 //! | `instance` | How instances with identical settings create a cluster, and share its seats |
 //! | `metrics` | The names under which nodes export their [`Counters`] |
 //! | [`recipes`] | Locks, elections, barriers and unique names |
@@ -74,7 +72,6 @@
 
 mod api;
 pub mod codec;
-mod deprecated;
 mod driver;
 #[doc(hidden)]
 pub mod instance;
@@ -107,7 +104,6 @@ pub use api::{
     Watch, WatchMap, WatchPrefix, Watched, WithQuorum,
 };
 pub use codec::Malformed;
-pub use deprecated::root::*;
 #[cfg(feature = "broken-rules")]
 pub use rules::{Rule, Rules};
 pub use settings::Settings;

@@ -124,10 +124,6 @@ pub struct Settings {
     ///
     /// Default: `false`.
     pub yields_to_newer: bool,
-    /// Has no effect: a node always supports the protocol of the previous release, and none before it.
-    ///
-    /// Default: `true`.
-    pub speaks_version_before: bool,
 }
 
 const MINUTE: Duration = Duration::from_secs(60);
@@ -171,7 +167,6 @@ impl Default for Settings {
             keep_names_for: 10 * MINUTE,
             first_seat_founds: false,
             yields_to_newer: false,
-            speaks_version_before: true,
         }
     }
 }

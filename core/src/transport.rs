@@ -6,7 +6,6 @@
 
 use std::task::{Context, Poll};
 
-pub use crate::deprecated::transport::*;
 use crate::types::{Incarnation, Seat, StoreId};
 
 /// Identifies a link between two nodes. The transport assigns the IDs and must never reuse one.

@@ -1,7 +1,4 @@
 //! The types that can be passed by value as keys and values. Each is encoded like a reference to it.
-//!
-//! They are listed, because one implementation for every `Serialize` type would overlap with the released one for
-//! `Result<Key, Error>`.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap, HashSet, LinkedList, VecDeque};

@@ -55,7 +55,6 @@ mod tenure;
 #[cfg(doc)]
 use crate::Cluster;
 
-pub use crate::deprecated::recipes::*;
 pub use crate::types::{LockMode, LockStatus};
 pub use barrier::{Barrier, BarrierWait};
 pub use election::{CallLeader, Campaign, Election, Leadership};

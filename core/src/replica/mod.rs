@@ -71,8 +71,7 @@ use client::status::Published;
 use client::{Remote, Requests, Watches};
 use dispatch::Rest;
 use durability::{CatchUp, Digests, Expected, RoundZero, Stall, Store};
-#[allow(deprecated)]
-pub use durability::{Contents, new_store, new_store_at};
+pub use durability::{Contents, new_store_at};
 pub(crate) use durability::{FirstStore, clock_warning, created_for, has_never_run};
 pub use durability::{stored_acceptor, stored_epoch, stored_key};
 use health::{Adoption, Quotas};

@@ -22,12 +22,6 @@ impl Swap {
     pub fn retry(self, id: SwapId) -> Self {
         Self { identified: Some(Try { id, is_retry: true, run: swap }), ..self }
     }
-
-    /// Like [`retry`](Self::retry), but reports a forgotten result as [`Error::Timeout`].
-    pub fn retry_of(self, id: SwapId) -> Self {
-        let run = |call, attempt| forgotten_as_timeout(swap(call, attempt));
-        Self { identified: Some(Try { id, is_retry: true, run }), ..self }
-    }
 }
 
 impl Erase {
@@ -40,21 +34,6 @@ impl Erase {
     pub fn retry(self, id: SwapId) -> Self {
         Self { identified: Some(Try { id, is_retry: true, run: erase }), ..self }
     }
-
-    /// Like [`retry`](Self::retry), but reports a forgotten result as [`Error::Timeout`].
-    pub fn retry_of(self, id: SwapId) -> Self {
-        let run = |call, attempt| forgotten_as_timeout(erase(call, attempt));
-        Self { identified: Some(Try { id, is_retry: true, run }), ..self }
-    }
-}
-
-fn forgotten_as_timeout<T: 'static>(call: BoxFuture<T>) -> BoxFuture<T> {
-    Box::pin(async move {
-        match call.await {
-            Err(Error::Forgotten) => Err(Error::Timeout { effect: Effect::Unknown }),
-            result => result,
-        }
-    })
 }
 
 fn swap(swap: Swap, attempt: Try<Swap, Option<Chosen>>) -> BoxFuture<Option<Chosen>> {

@@ -255,16 +255,6 @@ pub(crate) fn clock_warning(unix: Duration, keys: &[SavedKey]) -> Option<&'stati
     clock_above(unix, highest).is_none().then_some(WRONG_CLOCK)
 }
 
-/// Like [`new_store_at`] without a clock: tokens continue 2^40 above the saved ones.
-#[deprecated(note = "restoring the same keys twice repeats fencing tokens: use `new_store_at`")]
-pub fn new_store(
-    cluster: &str,
-    entropy: [u8; 32],
-    keys: impl IntoIterator<Item = SavedKey>,
-) -> impl Iterator<Item = Record> {
-    new_store_at(cluster, entropy, Duration::ZERO, keys)
-}
-
 /// The records of the store in seat 1 of a new one-seat cluster that has these keys. The last record identifies the
 /// store, which cannot be opened without it. `entropy` must come from a real random source.
 ///

@@ -30,8 +30,7 @@ mod ttl_timers;
 
 pub(crate) use catch_up::CatchUp;
 pub(crate) use contents::clock_warning;
-#[allow(deprecated)]
-pub use contents::{Contents, new_store, new_store_at};
+pub use contents::{Contents, new_store_at};
 pub(crate) use digests::Digests;
 pub(crate) use round_zero::RoundZero;
 pub(crate) use stall::Stall;

@@ -34,11 +34,11 @@ fn owned_arguments_equal_their_references() {
 }
 
 #[test]
-fn released_arguments_keep_their_inference() {
+fn the_types_of_arguments_are_inferred() {
     let mut world = World::new();
     let node = world.slow(Duration::ZERO);
     let put: BoxFuture<'static, Result<Chosen, Error>> =
-        node.put(Ok(Key::new("a").unwrap()), Value::new(&1)).into_future();
+        node.put(Key::new("a").unwrap(), Value::new(&1).unwrap()).into_future();
     world.run(put).unwrap();
     assert_eq!(world.run(node.get_or::<u32>("a", Default::default())), Ok(1));
     let update = node.update::<u32>(&"b".parse::<String>().unwrap(), |_| "2".parse().unwrap());
@@ -71,10 +71,8 @@ fn undecodable_data_differs_from_a_bad_argument() {
     for error in undecodable {
         assert!(error.is_undecodable() && matches!(error, Error::InvalidArgument { why: _ }), "{error}");
     }
-    let invalid = [
-        world.run(node.get("k").bucket("$end")).unwrap_err(),
-        world.run(node.put("k", Value::from_cbor([0xff]))).unwrap_err(),
-    ];
+    let invalid =
+        [world.run(node.get("k").bucket("$end")).unwrap_err(), Value::from_cbor([0xff]).unwrap_err()];
     for error in invalid {
         assert!(!error.is_undecodable() && error.code() == "InvalidArgument", "{error}");
     }

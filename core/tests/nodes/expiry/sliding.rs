@@ -113,7 +113,7 @@ fn a_late_retry_of_a_swap_only_extends_the_ttl() {
         world.run(node.swap("k", version, &2).id(id)).unwrap();
         world.run(node.set("k", &3).ttl(TTL)).unwrap();
         world.pass(TTL / 2);
-        assert!(world.run(node.swap("k", version, &2).change_ttl(ttl).retry_of(id)).unwrap().unwrap().won());
+        assert!(world.run(node.swap("k", version, &2).change_ttl(ttl).retry(id)).unwrap().unwrap().won());
         assert_lasts(&mut world, &node, ttl.max(TTL));
     }
 }

@@ -163,7 +163,7 @@ fn another_node_reports_the_true_result_of_a_repeated_swap_or_erase() {
     assert!(world.run(swap(&one).id(winner)).unwrap().unwrap().won());
     for _ in 0..2 {
         for id in [winner, loser] {
-            for repeat in [swap(&other).retry_of(id), swap(&other).id(id)] {
+            for repeat in [swap(&other).retry(id), swap(&other).id(id)] {
                 assert_eq!(world.run(repeat).unwrap().unwrap().won(), id == winner);
             }
         }
@@ -176,7 +176,7 @@ fn another_node_reports_the_true_result_of_a_repeated_swap_or_erase() {
     for _ in 0..2 {
         for id in [winner, loser] {
             let erase = || other.erase("a").if_version(last);
-            for repeat in [erase().retry_of(id.next()), erase().id(id.next())] {
+            for repeat in [erase().retry(id.next()), erase().id(id.next())] {
                 assert_eq!(world.run(repeat), Ok(id == winner));
             }
         }
