@@ -6,7 +6,7 @@ use serde::Serialize;
 use crate::types::{Error, Key, Value};
 
 /// Programs cannot import these traits, so their methods never clash with a program's own on `String` and the like.
-pub(crate) mod sealed {
+mod sealed {
     use crate::types::{Error, Key, Value};
 
     pub trait EncodeKey {
@@ -18,46 +18,44 @@ pub(crate) mod sealed {
     }
 }
 
-/// A type that can be passed as a key: a reference to any [`Serialize`] type, or an already encoded [`Key`].
-///
-/// Strings, numbers, tuples, collections and other types of the standard library can also be passed by value.
+/// A type that can be passed as a key: any [`Serialize`] type, or an already encoded [`Key`].
 ///
 /// If the key cannot be encoded as CBOR, the call fails with [`Error::InvalidArgument`] when awaited. This trait is
 /// sealed.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be used as a key",
-    note = "pass a reference to a type that implements `serde::Serialize`, or a `Key`"
+    note = "pass a type that implements `serde::Serialize`, or a `Key`"
 )]
 pub trait IntoKey: EncodeKey {
-    /// Clippy does not call `&key` a needless borrow if the trait has such a method, so released programs stay clean.
+    /// Clippy does not call `&key` a needless borrow if the trait has such a method.
     #[doc(hidden)]
     fn accepts_borrowed_key(&mut self) {}
 }
 
-/// A type that can be passed as a value: a reference to any [`Serialize`] type, or an already encoded [`Value`].
-///
-/// Strings, numbers, tuples, collections and other types of the standard library can also be passed by value.
+/// A type that can be passed as a value: any [`Serialize`] type, or an already encoded [`Value`].
 ///
 /// If the value cannot be encoded as CBOR, the call fails with [`Error::InvalidArgument`] when awaited. This trait is
 /// sealed.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be used as a value",
-    note = "pass a reference to a type that implements `serde::Serialize`, or a `Value`"
+    note = "pass a type that implements `serde::Serialize`, or a `Value`"
 )]
 pub trait IntoValue: EncodeValue {
-    /// Clippy does not call `&value` a needless borrow if the trait has such a method, so released programs stay clean.
+    /// Clippy does not call `&value` a needless borrow if the trait has such a method.
     #[doc(hidden)]
     fn accepts_borrowed_value(&mut self) {}
 }
 
-impl<T: Serialize + ?Sized> IntoKey for &T {}
-impl<T: Serialize + ?Sized> IntoValue for &T {}
+#[diagnostic::do_not_recommend]
+impl<T: Serialize> IntoKey for T {}
+#[diagnostic::do_not_recommend]
+impl<T: Serialize> IntoValue for T {}
 impl IntoKey for Key {}
 impl IntoValue for Value {}
 
-impl<T: Serialize + ?Sized> EncodeKey for &T {
+impl<T: Serialize> EncodeKey for T {
     fn into_key(self) -> Result<Key, Error> {
-        Key::new(self)
+        Key::new(&self)
     }
 }
 
@@ -67,9 +65,9 @@ impl EncodeKey for Key {
     }
 }
 
-impl<T: Serialize + ?Sized> EncodeValue for &T {
+impl<T: Serialize> EncodeValue for T {
     fn into_value(self) -> Result<Value, Error> {
-        Value::new(self)
+        Value::new(&self)
     }
 }
 

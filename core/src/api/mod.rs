@@ -32,7 +32,6 @@ mod lock_counters;
 mod lock_waiters;
 mod message;
 mod nonces;
-mod owned;
 mod registration;
 mod session;
 mod watch;
@@ -58,7 +57,6 @@ pub use admin::upgrade::UpgradeCall;
 #[cfg(feature = "admission")]
 pub use admission::PendingWrite;
 use ambiguous_keys::KeyWarnings;
-pub(crate) use argument::sealed::{EncodeKey, EncodeValue};
 pub use argument::{IntoKey, IntoValue};
 pub(crate) use background::Background;
 pub use bucket::{BucketKind, CreateBucket, DropBucket};
@@ -116,9 +114,9 @@ pub use with_quorum::{Watched, WithQuorum};
 /// `cluster.put("workers/anna", &address).bound_to(&session).timeout(limit).await?`. Builders implement [`IntoFuture`], so call
 /// `into_future` to pass one to a function that takes a future: `tokio::spawn(cluster.put(key, 5).into_future())`.
 ///
-/// Keys and values are references to any [`Serialize`](serde::Serialize) type, owned strings, numbers and other
-/// [standard types](IntoKey), or an already encoded [`Key`](crate::Key) or [`Value`](crate::Value). Calls use the
-/// default bucket unless you select one with `.bucket(name)`.
+/// Keys and values are any [`Serialize`](serde::Serialize) type, by value or by reference, or an already encoded
+/// [`Key`](crate::Key) or [`Value`](crate::Value). Calls use the default bucket unless you select one with
+/// `.bucket(name)`.
 ///
 /// # Timeouts and cancellation
 ///

@@ -16,6 +16,10 @@ use paxoskv_support::virtual_time::{World, test};
 fn owned_arguments_equal_their_references() {
     let mut world = World::new();
     let node = world.slow(Duration::ZERO);
+    #[derive(serde::Serialize)]
+    struct Job {
+        id: u32,
+    }
     macro_rules! check {
         ($($owned:expr),* $(,)?) => {$(
             let (key, value) = (Key::new(&$owned).unwrap(), Value::new(&$owned).unwrap());
@@ -27,7 +31,7 @@ fn owned_arguments_equal_their_references() {
         format!("jobs/{}", 1), 5u32, -7, 0.5, true, 'c', (), Some(8u8), ("jobs", 2), [1u8, 2], vec!["a"],
         Cow::Borrowed("cow"), Box::<str>::from("box"), Generation(9), Duration::from_secs(3),
         BTreeMap::from([(1, 2)]), HashMap::from([("a", 1)]), serde_json::json!({ "b": [1] }),
-        SocketAddr::from(([10, 0, 0, 1], 80)),
+        SocketAddr::from(([10, 0, 0, 1], 80)), Job { id: 1 },
     }
     assert_eq!(world.run(node.set(Arc::<str>::from("arc"), &mut 3)).unwrap().value(), Ok(3));
     assert_eq!(world.run(node.get_or("arc".to_owned(), 0)), Ok(3));
