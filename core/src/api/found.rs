@@ -63,7 +63,7 @@ impl Found {
     /// Decodes the value, as [`Value::decode`] does.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] if the value is [undecodable](Error::is_undecodable) as `T`.
+    /// [`Error::Undecodable`] if the value is not a `T`.
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
         deserialize(self.cbor())
             .map_err(|e| Error::undecodable(format_args!("value of {} as {e}", display(self.key.cbor()))))
@@ -163,7 +163,7 @@ impl Chosen {
     /// Decodes the chosen value.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] if the value is [undecodable](Error::is_undecodable) as `T`.
+    /// [`Error::Undecodable`] if the value is not a `T`.
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
         self.found.value()
     }

@@ -161,7 +161,7 @@ impl Received {
     /// Decodes the message.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] if the message cannot be decoded as `T`.
+    /// [`Error::Undecodable`] if the message cannot be decoded as `T`.
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
         self.value.decode()
     }

@@ -26,10 +26,6 @@ impl fmt::Display for Effect {
     }
 }
 
-/// Starts the message of every decoding error. Released programs match them as `InvalidArgument { why }`, so neither a
-/// variant nor a field can mark them.
-const UNDECODABLE: &str = "cannot decode the ";
-
 /// The error of a failed call.
 ///
 /// More variants may be added. [`code`](Self::code) returns a stable name for each kind of error.
@@ -105,9 +101,16 @@ pub enum Error {
         /// The peer's protocol version.
         theirs: u64,
     },
-    /// An argument of the call is invalid, or data is [undecodable](Self::is_undecodable).
+    /// An argument of the call is invalid.
     #[error("{why}")]
     InvalidArgument {
+        /// The error message.
+        why: String,
+    },
+    /// A key, a value or a message could not be decoded as the requested type. The cause is the data that someone
+    /// wrote. An [`update`](crate::Cluster::update) that fails with this has changed nothing.
+    #[error("{why}")]
+    Undecodable {
         /// The error message.
         why: String,
     },
@@ -149,16 +152,13 @@ impl Error {
         Self::InvalidArgument { why: why.into() }
     }
 
-    /// Returns `true` if a key, a value or a message could not be decoded as the requested type.
-    ///
-    /// Such an error is an [`Error::InvalidArgument`] too, but its cause is the data that someone wrote. An
-    /// [`update`](crate::Cluster::update) that fails with it has changed nothing.
+    /// Returns `true` for [`Error::Undecodable`].
     pub fn is_undecodable(&self) -> bool {
-        matches!(self, Self::InvalidArgument { why } if why.starts_with(UNDECODABLE))
+        matches!(self, Self::Undecodable { .. })
     }
 
     pub(crate) fn undecodable(what: fmt::Arguments<'_>) -> Self {
-        Self::invalid(format!("{UNDECODABLE}{what}"))
+        Self::Undecodable { why: format!("cannot decode the {what}") }
     }
 
     /// The error for a key or value that failed to serialise. Writing to memory cannot fail, so the cause is the type.
@@ -190,7 +190,7 @@ impl Error {
     }
 
     /// Returns the error's code, which is the same in every language and API. [`Error::Removed`] has the code
-    /// `Refused`, and [`Error::Forgotten`] has `Timeout`.
+    /// `Refused`, [`Error::Forgotten`] has `Timeout`, and [`Error::Undecodable`] has `InvalidArgument`.
     pub fn code(&self) -> &'static str {
         match self {
             Self::NoQuorum { .. } => "NoQuorum",
@@ -201,7 +201,7 @@ impl Error {
             Self::Storage { .. } => "Storage",
             Self::Refused { .. } | Self::Removed { .. } => "Refused",
             Self::Outdated { .. } => "Outdated",
-            Self::InvalidArgument { .. } => "InvalidArgument",
+            Self::InvalidArgument { .. } | Self::Undecodable { .. } => "InvalidArgument",
             Self::Overloaded { .. } => "Overloaded",
             Self::StoreFull { .. } => "StoreFull",
             Self::WriteOnce => "WriteOnce",

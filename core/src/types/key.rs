@@ -65,7 +65,7 @@ impl Key {
     /// Deserialises the key. It accepts the same forms as [`Value::decode`](super::Value::decode).
     ///
     /// # Errors
-    /// Returns [`Error::InvalidArgument`] if the key cannot be deserialised as `T`.
+    /// Returns [`Error::Undecodable`] if the key cannot be deserialised as `T`.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
         deserialize(self.cbor()).map_err(|e| Error::undecodable(format_args!("key as {e}")))
     }

@@ -89,7 +89,7 @@ impl Value {
     /// them. A value that was written as JSON decodes as it would with serde_json, such as a `SocketAddr` from a string.
     ///
     /// # Errors
-    /// Returns [`Error::InvalidArgument`] if the value cannot be deserialised as `T`.
+    /// Returns [`Error::Undecodable`] if the value cannot be deserialised as `T`.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
         deserialize(self.cbor()).map_err(|e| Error::undecodable(format_args!("value as {e}")))
     }

@@ -52,7 +52,7 @@ impl From<Error> for Failure {
             // These describe the local node, so a seat never returns them for another node's request.
             Error::Removed { why } => Self::Refused { why },
             outdated @ Error::Outdated { .. } => Self::Refused { why: outdated.to_string() },
-            Error::InvalidArgument { why } => Self::InvalidArgument { why },
+            Error::InvalidArgument { why } | Error::Undecodable { why } => Self::InvalidArgument { why },
             Error::Overloaded { limit } => Self::Overloaded { limit },
             Error::StoreFull { size, quota } => Self::StoreFull { size, quota },
             Error::WriteOnce => Self::WriteOnce {},

@@ -14,8 +14,7 @@ impl Cluster {
     /// Reads and decodes a key's value, returning `default` if the key is vacant.
     ///
     /// # Errors
-    /// The errors of [`get`](Self::get), and [`Error::InvalidArgument`] if the value is
-    /// [undecodable](Error::is_undecodable) as `V`.
+    /// The errors of [`get`](Self::get), and [`Error::Undecodable`] if the value is not a `V`.
     pub fn get_or<V: DeserializeOwned>(&self, key: impl IntoKey, default: V) -> GetOr<V> {
         GetOr { get: Some(self.get(key)), found: None, default: Some(default) }
     }

@@ -87,9 +87,8 @@ impl Cluster {
     /// A value that has addresses or UUIDs as text, as JSON does, [keeps them as text](Update::human_readable).
     ///
     /// # Errors
-    /// The errors of [`swap`](Self::swap), and [`Error::InvalidArgument`] if the value is
-    /// [undecodable](Error::is_undecodable) as `T`. After a timeout the change may still take effect, so a second
-    /// update could apply it twice.
+    /// The errors of [`swap`](Self::swap), and [`Error::Undecodable`] if the value is not a `T`. After a timeout the
+    /// change may still take effect, so a second update could apply it twice.
     pub fn update<'a, T: Serialize + DeserializeOwned>(
         &self,
         key: impl IntoKey,

@@ -73,7 +73,7 @@ fn undecodable_data_differs_from_a_bad_argument() {
         Value::new("v").unwrap().decode::<u32>().unwrap_err(),
     ];
     for error in undecodable {
-        assert!(error.is_undecodable() && matches!(error, Error::InvalidArgument { why: _ }), "{error}");
+        assert!(error.is_undecodable() && error.code() == "InvalidArgument", "{error}");
     }
     let invalid =
         [world.run(node.get("k").bucket("$end")).unwrap_err(), Value::from_cbor([0xff]).unwrap_err()];
