@@ -65,21 +65,10 @@ fn messages() -> Vec<(&'static str, Message)> {
         claim: Some(claim),
         epoch: Epoch(0),
     };
-    let seats = vec![SeatStatus {
-        seat: Seat::new(1).unwrap(),
-        state: SeatState::Own,
-        store: Some(claim.store),
-        since: Some(Epoch(1)),
-        copied: Some(99),
-    }];
-    let status = Status {
-        cluster: "demo".into(),
-        cluster_size: 1,
-        quorum: true,
-        epoch: Epoch(0),
-        seats,
-        observers: 2,
-    };
+    let mut own = SeatStatus::new(Seat::new(1).unwrap(), SeatState::Own);
+    (own.store, own.since, own.copied) = (Some(claim.store), Some(Epoch(1)), Some(99));
+    let mut status = Status::new("demo", 1, vec![own]);
+    (status.quorum, status.observers) = (true, 2);
     let id = register.id.clone();
     let generation = Generation(3);
     let listed = Listed { key: id.to_key(), generation, entry: entry.clone() };

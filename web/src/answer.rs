@@ -198,7 +198,7 @@ impl Plain for PrefixEvent {
 }
 
 /// Writes a key's state. Only prefix watches include `key`, and a vacant key has no `value`.
-fn state(w: &mut Writer, key: Option<&Key>, State { generation, found }: &State) {
+fn state(w: &mut Writer, key: Option<&Key>, State { generation, found, .. }: &State) {
     let (raw_key, value) = (key.map(|key| Raw(key.cbor())), found.as_ref().map(|found| Raw(found.cbor())));
     let all: [(&str, &dyn Plain); 4] =
         [("key", &raw_key), ("generation", generation), ("vacant", &found.is_none()), ("value", &value)];

@@ -126,6 +126,7 @@ impl Found {
 
 /// The state of a key, as reported by a watch.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct State {
     /// The generation of the current entry or, if the key is vacant, of the next one.
     pub generation: Generation,

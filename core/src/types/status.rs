@@ -11,6 +11,7 @@ use crate::codec::{Malformed, Reader, Wire, Writer, wire_struct};
 ///
 /// It serialises to the JSON that `paxoskv status` prints.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Status {
     /// The cluster's name.
     pub cluster: String,
@@ -30,6 +31,11 @@ pub struct Status {
 wire_struct!(Status { cluster, cluster_size, quorum, epoch, seats, observers });
 
 impl Status {
+    /// Creates a status of epoch 0 without a quorum or observers, as for a test.
+    pub fn new(cluster: impl Into<String>, cluster_size: u32, seats: Vec<SeatStatus>) -> Self {
+        Self { cluster: cluster.into(), cluster_size, quorum: false, epoch: Epoch(0), seats, observers: 0 }
+    }
+
     /// Returns the number of seats needed for a quorum.
     pub fn needed(&self) -> usize {
         self.cluster_size as usize / 2 + 1
@@ -76,6 +82,7 @@ wire_struct!(Usage { store_bytes, quota_bytes });
 
 /// The status of one seat, or of a spare that is waiting for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct SeatStatus {
     /// The seat's number.
     pub seat: Seat,
@@ -95,6 +102,11 @@ pub struct SeatStatus {
 wire_struct!(SeatStatus { seat, state, store, since, copied });
 
 impl SeatStatus {
+    /// Creates the status of a seat whose store is unknown.
+    pub fn new(seat: Seat, state: SeatState) -> Self {
+        Self { seat, state, store: None, since: None, copied: None }
+    }
+
     /// Returns `true` if the store has copied all data of the reporting node. A store that has not would be unable to
     /// vote for a while after taking its seat.
     pub fn has_copied(&self) -> bool {

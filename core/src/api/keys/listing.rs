@@ -16,6 +16,7 @@ use crate::wire::{self, Op, Outcome};
 
 /// A key in a listing.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Listed {
     /// The key.
     pub key: Key,

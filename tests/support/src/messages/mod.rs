@@ -502,7 +502,9 @@ prop_compose! {
         seats in vec(seat_status(), 0..6),
         observers in any::<u32>(),
     ) -> Status {
-        Status { cluster, cluster_size, quorum, epoch: Epoch(epoch), seats, observers }
+        let mut status = Status::new(cluster, cluster_size, seats);
+        (status.quorum, status.epoch, status.observers) = (quorum, Epoch(epoch), observers);
+        status
     }
 }
 
@@ -514,12 +516,10 @@ fn seat_status() -> impl Strategy<Value = SeatStatus> {
         Just(SeatState::Empty)
     ];
     (seat(), state, option::of(id()), option::of(number()), option::of(any::<u32>())).prop_map(
-        |(seat, state, store, since, copied)| SeatStatus {
-            seat,
-            state,
-            store: store.map(StoreId),
-            since: since.map(Epoch),
-            copied,
+        |(seat, state, store, since, copied)| {
+            let mut status = SeatStatus::new(seat, state);
+            (status.store, status.since, status.copied) = (store.map(StoreId), since.map(Epoch), copied);
+            status
         },
     )
 }
