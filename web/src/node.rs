@@ -96,12 +96,12 @@ impl Node {
         Call::new(self.cluster.status().timeout(duration(timeout)))
     }
 
-    /// Resolves to the store's size, its quota and any warnings, if the seat reports them.
+    /// Resolves to the store's size, its quota and any warnings.
     pub fn usage(&self) -> Call {
         let cluster = self.cluster.clone();
         Call::new(async move {
             let (usage, warnings) = futures::future::join(cluster.usage(), cluster.warnings()).await;
-            Ok(usage?.zip(Some(warnings?)))
+            Ok((usage?, warnings?))
         })
     }
 

@@ -29,7 +29,7 @@ pub enum Report {
         /// Whether to start a new comparison of all entries.
         compare: bool,
     },
-    /// Some keys of claims whose accepted or learned entry names a latch. WebAssembly seats before 0.1.2 lack it.
+    /// Some keys of claims whose accepted or learned entry names a latch.
     Claims {
         /// The latch's nonce.
         latch: [u8; 16],

@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use crate::api::Cluster;
 use crate::api::call::{Caller, Limit};
-use crate::codec::decode;
 use crate::driver::Command;
 use crate::types::{Error, Finding, Severity};
-use crate::wire::{Op, Outcome, Report};
+use crate::wire::Report;
 
 /// How long an explanation may delay an error.
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -17,7 +16,7 @@ const BRIEF_TIMEOUT: Duration = Duration::from_millis(200);
 
 impl Cluster {
     /// Returns what one seat knows about seats whose disk, memory or settings limit the cluster, and about links
-    /// between seats that are relayed or missing. Seats of earlier releases report nothing.
+    /// between seats that are relayed or missing.
     ///
     /// # Errors
     /// Like [`vacant_keys`](Self::vacant_keys).
@@ -66,10 +65,7 @@ impl Cluster {
     #[doc(hidden)]
     pub async fn findings(&self, timeout: Duration) -> Result<Vec<Finding>, Error> {
         let caller = Caller { limit: Limit::Within(timeout), ..self.caller() };
-        match caller.begin().run_boxed(Op::Report { report: Report::Findings }).await? {
-            Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).unwrap_or_default()),
-            _ => Ok(Vec::new()),
-        }
+        caller.begin().report(Report::Findings).await
     }
 
     /// Replaces the problems of this seat's host, which all seats then report. This is not a stable API.

@@ -8,8 +8,8 @@ use futures::Stream;
 use futures::channel::oneshot;
 
 use crate::api::Cluster;
-use crate::api::call::{BoxFuture, Caller, due_method, timeout_method, unexpected};
-use crate::codec::decode;
+use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method, unexpected};
+use crate::codec::{Wire, decode};
 use crate::driver::{Command, Waiting};
 use crate::types::{ClusterId, Error, Health, Status, StoreId, Usage};
 use crate::wire::{Op, Outcome, Report};
@@ -55,32 +55,22 @@ impl Cluster {
     /// # Errors
     /// [`Error::Closed`] if this node has left, or [`Error::Overloaded`] if too many requests are in flight.
     pub async fn vacant_keys(&self) -> Result<u64, Error> {
-        match self.caller().begin().run_boxed(Op::Report { report: Report::VacantKeys }).await? {
-            Outcome::Value { entry, .. } => entry.value.decode(),
-            // Seats of earlier releases do not report this count.
-            _ => Ok(0),
-        }
+        self.caller().begin().report(Report::VacantKeys).await
     }
 
-    /// Returns the store's size and quota, as one seat sees them, or `None` if that seat's release has no quotas.
+    /// Returns the store's size and quota, as one seat sees them.
     ///
     /// # Errors
     /// Like [`vacant_keys`](Self::vacant_keys).
-    pub async fn usage(&self) -> Result<Option<Usage>, Error> {
-        match self.caller().begin().run_boxed(Op::Report { report: Report::Usage }).await? {
-            Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).ok()),
-            _ => Ok(None),
-        }
+    pub async fn usage(&self) -> Result<Usage, Error> {
+        self.caller().begin().report(Report::Usage).await
     }
 
-    /// Returns one seat's report, or `None` if its release has none. With `compare`, that seat starts to compare all
-    /// entries with those of the others. This is not a stable API.
+    /// Returns one seat's report. With `compare`, that seat starts to compare all entries with those of the others.
+    /// This is not a stable API.
     #[doc(hidden)]
-    pub async fn health(&self, compare: bool) -> Result<Option<Health>, Error> {
-        match self.caller().begin().run_boxed(Op::Report { report: Report::Health { compare } }).await? {
-            Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).ok()),
-            _ => Ok(None),
-        }
+    pub async fn health(&self, compare: bool) -> Result<Health, Error> {
+        self.caller().begin().report(Report::Health { compare }).await
     }
 
     /// Returns the addresses last advertised by the node that has `store`, in the formats of its transports.
@@ -91,6 +81,15 @@ impl Cluster {
         let (reply, addresses) = oneshot::channel();
         self.shared.send(Command::Addresses { store, reply }).ok();
         addresses.await.unwrap_or_default()
+    }
+}
+
+impl Call {
+    /// Requests one seat's report.
+    pub(crate) async fn report<T: Wire>(&self, report: Report) -> Result<T, Error> {
+        let outcome = self.clone().run_boxed(Op::Report { report }).await?;
+        let Outcome::Value { entry, .. } = &outcome else { return Err(unexpected(&outcome)) };
+        decode(entry.value.cbor()).map_err(|_| unexpected(&outcome))
     }
 }
 

@@ -10,7 +10,6 @@ use std::ops::Range;
 use super::renewal;
 use crate::api::call::{Call, unexpected};
 use crate::api::found::Found;
-use crate::codec::decode;
 use crate::rules::Rules;
 use crate::types::{Bucket, CLAIMS, Error, Key, KeyId, Lease, SessionId, SessionInfo};
 use crate::wire::{Op, Outcome, Report};
@@ -72,11 +71,7 @@ impl Call {
     /// The keys of claims that may be attached to a latch, as far as one seat knows.
     pub(crate) async fn claims_of(&self, latch: &Lease) -> Result<Vec<KeyId>, Error> {
         let Lease::Latch { nonce } = *latch else { return Ok(Vec::new()) };
-        match self.run(Op::Report { report: Report::Claims { latch: nonce } }).await? {
-            Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).unwrap_or_default()),
-            // The seat lacks this report.
-            _ => Ok(Vec::new()),
-        }
+        self.report(Report::Claims { latch: nonce }).await
     }
 }
 

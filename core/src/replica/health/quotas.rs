@@ -232,7 +232,7 @@ impl QuotaHandler<'_> {
         for known in
             self.quotas.0.iter().filter(|known| known.is_member || known.claim.store == self.cx.me.store)
         {
-            // Earlier releases accept a lower setting, which is a mistake.
+            // A storage can report less than the lowest setting. One such seat must not stop all writes.
             if known.highest >= MIN_QUOTA {
                 quota = quota.min(known.highest);
             }

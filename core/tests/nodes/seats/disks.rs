@@ -166,7 +166,7 @@ fn a_disk_that_hangs_during_the_bootstrap_is_reported() {
         world.run(first.put("key", &1)).unwrap();
         world.pass(Duration::from_secs(10));
         let last = world.run(first.status()).unwrap().seats[2];
-        let health = world.run(async move { first.health(false).await }).unwrap().unwrap();
+        let health = world.run(async move { first.health(false).await }).unwrap();
         assert_eq!(health.not_voting.contains(&last.seat), last.is_up(), "after {batches} batches");
     }
 }

@@ -30,7 +30,7 @@ fn describe(store: &Store<'_>) -> String {
             "the quota that it had before it went down",
             "start it with more space or a higher quota, or replace it",
         ),
-        None => ("disk space, memory or the quota setting", "an older release does not report which"),
+        None => ("disk space, memory or the quota setting", "it has not reported which"),
         Some(Limits { capacity: Some(Capacity::Disk { .. }), .. }) => {
             ("disk space", "free space on that disk, or enlarge it")
         }
