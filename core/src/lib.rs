@@ -117,4 +117,4 @@ pub use types::{
     SessionState, Stamp, Status, StoreId, SwapId, Upgrade, Usage, Value, quorum,
 };
 #[doc(hidden)]
-pub use types::{Comparison, Finding, Health, Severity};
+pub use types::{Comparison, Finding, Health, Manager, Severity};

@@ -3,7 +3,7 @@
 use js_sys::Reflect;
 use paxoskv_core::storage::NoStorage;
 use paxoskv_core::transport::NoTransport;
-use paxoskv_core::{Builder, Cluster, Incarnation, NoTimer, SessionId, Settings};
+use paxoskv_core::{Builder, Cluster, Incarnation, Manager, NoTimer, SessionId, Settings};
 use wasm_bindgen::JsValue;
 
 use crate::ports::duration;
@@ -44,6 +44,11 @@ impl Setup {
         }
         if self.number("sessionGrace").or(self.number("suspendAfter")).is_some() {
             builder = builder.keep_session_times();
+        }
+        if cfg!(feature = "node") {
+            builder = builder.managed_by(Manager::Instance);
+        } else if self.number("seat").is_some() && !self.get("webrtc").is_undefined() {
+            builder = builder.managed_by(Manager::Room);
         }
         builder
     }

@@ -12,7 +12,7 @@ use crate::settings::Settings;
 use crate::storage::{NoStorage, Storage};
 use crate::timer::{Moment, Timer};
 use crate::transport::{Joined, NoTransport, Transport};
-use crate::types::{Error, MIN_QUOTA, Seat};
+use crate::types::{Error, MIN_QUOTA, Manager, Seat};
 
 /// The timer type of a [`Builder`] until [`Builder::timer`] is called. A node cannot be built with it.
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +38,7 @@ struct Plan {
     settings: Settings,
     default_timeout: Option<Duration>,
     keeps_session_times: bool,
+    manager: Option<Manager>,
     quota: Option<u64>,
     dial: Vec<String>,
     survey: Option<survey::Start>,
@@ -79,6 +80,7 @@ impl Cluster {
             settings: Settings::default(),
             default_timeout: None,
             keeps_session_times: false,
+            manager: None,
             quota: None,
             dial: Vec::new(),
             survey: None,
@@ -191,6 +193,13 @@ impl<S, T, C> Builder<S, T, C> {
         self
     }
 
+    /// Not part of the API: the node belongs to an instance or a room, which changes the rosters that it accepts.
+    #[doc(hidden)]
+    pub fn managed_by(mut self, manager: Manager) -> Self {
+        self.plan.manager = Some(manager);
+        self
+    }
+
     /// Limits the size of the seat's store, in bytes. The default is the [storage's](Storage::default_quota).
     /// The storage's [capacity](Storage::max_quota) caps it. [`build`](Self::build) refuses less than 4,000.
     ///
@@ -270,6 +279,7 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
             dial,
             is_spare,
             keeps_session_times: plan.keeps_session_times,
+            manager: plan.manager,
             survey,
             after_epoch,
         };

@@ -48,7 +48,7 @@ use crate::replica::{Input, Replica, Setup};
 use crate::storage::{Batch, Storage, StorageError};
 use crate::timer::Timer;
 use crate::transport::Transport;
-use crate::types::Error;
+use crate::types::{Error, Manager};
 
 /// The maximum number of inputs per cycle, so that a flood of requests cannot delay replies.
 const CYCLE: usize = 512;
@@ -68,6 +68,7 @@ pub(crate) struct Driver<S, T, C> {
     pub(crate) dial: Vec<String>,
     pub(crate) is_spare: bool,
     pub(crate) keeps_session_times: bool,
+    pub(crate) manager: Option<Manager>,
     pub(crate) survey: Option<Box<dyn survey::Gate>>,
     pub(crate) after_epoch: Option<AfterEpoch>,
 }
@@ -93,7 +94,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let only_joins = self.setup.seat.is_some() && self.setup.cluster_size.is_none();
         // Tokio runs a woken driver before the other callers, each of which would then get a frame of its own.
         let gathers_calls = self.setup.seat.is_none();
-        let mut replica = load(self.setup, &mut self.storage).await?;
+        let mut replica = load(self.setup, self.manager, &mut self.storage).await?;
         if self.keeps_session_times {
             replica.keep_session_times();
         }
@@ -167,7 +168,11 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
 
 /// Boxes the replica, because the driver's future is copied several times on its way to an executor, whose stack may be
 /// small.
-async fn load(setup: Setup, storage: &mut impl Storage) -> Result<Box<Replica>, Error> {
+async fn load(
+    setup: Setup,
+    manager: Option<Manager>,
+    storage: &mut impl Storage,
+) -> Result<Box<Replica>, Error> {
     let loaded = match setup.seat {
         Some(_) => storage.open().await.map_err(|e| Error::Storage { why: e.to_string() })?,
         None => Default::default(),
@@ -176,6 +181,9 @@ async fn load(setup: Setup, storage: &mut impl Storage) -> Result<Box<Replica>, 
     let mut replica = Box::new(Replica::new(setup, loaded)?);
     if storage.is_exclusive() {
         replica.mark_exclusive();
+    }
+    if let Some(manager) = manager {
+        replica.set_manager(manager);
     }
     if has_records {
         // A poll that loads records uses no other port, so a native node can make it on a blocking thread.

@@ -114,8 +114,6 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
         if self.resolve(limit).await?.is_none() {
             timeouts.answered_after(self.io.timer.now().saturating_sub(started));
         }
-        // This also tells the observer that it is part of an instance.
-        self.client.cluster().view().await;
         self.node.iter().chain([&self.client]).for_each(|node| node.dial(&self.report.peers));
         Ok(())
     }

@@ -93,7 +93,7 @@ pub struct State {
     pub waits_for: Option<String>,
 }
 
-/// A running node.
+/// A running node, which was built with [`Manager::Instance`](crate::Manager::Instance).
 pub trait Node {
     /// Returns its handle.
     fn cluster(&self) -> &Cluster;

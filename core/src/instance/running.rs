@@ -176,8 +176,6 @@ impl<'a, H: Host, N: Network, C: Timer> Instance<'a, H, N, C> {
         debug_assert!(self.lineage().seal.is_none(), "a sealed store never runs again");
         self.update(|record| record.claim = Some(seat)).await?;
         let node = self.host.start(seat, size).await?;
-        // The node accepts the rosters of instances only once it was asked for a view.
-        node.cluster().view().await;
         node.dial(&self.report.peers);
         self.node = Some(node);
         // If this is the only seat, nobody else can tell the observer that it is back.

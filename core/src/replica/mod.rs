@@ -64,7 +64,7 @@ use crate::rules::Rules;
 use crate::storage::Loaded;
 use crate::timer::{Moment, earlier};
 use crate::transport::{LinkId, Transport};
-use crate::types::{Counters, Epoch, Error, KeyId, Lease, Round, Seat, StoreId};
+use crate::types::{Counters, Epoch, Error, KeyId, Lease, Manager, Round, Seat, StoreId};
 use crate::wire::PROTOCOL;
 
 use client::status::Published;
@@ -247,6 +247,12 @@ impl Replica {
     /// Records that the store [is exclusive](crate::Storage::is_exclusive). Call it before the first input.
     pub fn mark_exclusive(&mut self) {
         self.cx.outbox.set_exclusive(true);
+    }
+
+    /// See [`Builder::managed_by`](crate::Builder::managed_by). Call it before the first link.
+    #[doc(hidden)]
+    pub fn set_manager(&mut self, manager: Manager) {
+        self.peers.manager = Some(manager);
     }
 
     /// Records that a link [is relayed](crate::Transport::is_relayed). Call it right after its [`Input::LinkUp`].

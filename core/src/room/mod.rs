@@ -1,7 +1,8 @@
 //! Which devices of a room hold its seats. This is not a stable API.
 //!
 //! A device has one store, on which its *host* runs at most one node. The host is `paxoskv/webrtc`, or the
-//! simulation. It calls [`Seating::step`] in a loop, and performs each [`Action`] before the next step.
+//! simulation. It calls [`Seating::step`] in a loop, and performs each [`Action`] before the next step. That node
+//! needs [`Manager::Room`](crate::Manager::Room).
 //!
 //! | Module | Contents |
 //! |---|---|

@@ -184,7 +184,7 @@ impl Replica {
                     SeatAddresses { claim, revision, addresses },
                 );
             }
-            Message::Request { op: crate::wire::Op::LeaveNotice {}, .. } if self.peers.is_in_room => {
+            Message::Request { op: crate::wire::Op::LeaveNotice {}, .. } if self.peers.is_in_room() => {
                 self.room_handler().record_notice(link)
             }
             Message::Request { number, op, patience } => {

@@ -5,12 +5,11 @@ use crate::replica::client::status;
 use crate::replica::peers::Membership;
 use crate::replica::runtime::Output;
 use crate::transport::Transport;
-use crate::types::{ClusterId, Effect, Error, NodeView, SeatState, SeatStatus};
+use crate::types::{ClusterId, Effect, Error, Manager, NodeView, SeatState, SeatStatus};
 
 impl Replica {
-    /// Also marks the node as part of an instance.
-    pub(crate) fn view(&mut self, transport: &impl Transport) -> NodeView {
-        self.peers.is_in_instance = true;
+    pub(crate) fn view(&self, transport: &impl Transport) -> NodeView {
+        debug_assert_eq!(self.peers.manager, Some(Manager::Instance), "the host must set the manager");
         let status = status::current(&self.cx, &self.membership, &self.peers);
         let stores = || status.seats.iter().filter_map(|seat| seat.store);
         let is_lost = |seat: &&SeatStatus| seat.state == SeatState::Lost;

@@ -13,7 +13,7 @@ use crate::replica::time::constants::greeting::{
 };
 use crate::settings::Settings;
 use crate::transport::{CloseReason, LinkId};
-use crate::types::{Epoch, Error, Release, StoreId};
+use crate::types::{Epoch, Error, Manager, Release, StoreId};
 use crate::wire::versions::versions_differ;
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
 
@@ -375,7 +375,9 @@ impl Peers {
             return;
         }
         let grace = cx.settings.auto_replace.filter(|_| self.is_own_seat_taken(cx, membership));
-        let may_be_moved = self.is_in_instance && cx.me.seat.is_none() && membership.cluster_id().is_some();
+        let may_be_moved = self.manager == Some(Manager::Instance)
+            && cx.me.seat.is_none()
+            && membership.cluster_id().is_some();
         let grace = grace.or(may_be_moved.then_some(RECOVERY_GRACE));
         let is_greeting = self.links.values().any(|link| link.hello.is_none());
         let grace = grace.unwrap_or_default().max(if is_greeting { GREETING_GRACE } else { REFUSAL_GRACE });

@@ -28,7 +28,7 @@ use crate::rules::Rules;
 use crate::settings::{MAX_FRAME, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
-use crate::types::{Bootstrap, Incarnation, KeyId, Seat};
+use crate::types::{Bootstrap, Incarnation, KeyId, Manager, Seat};
 use crate::wire::{Claim, Conflict, Hello, Message, OLDEST_PROTOCOL, PROTOCOL, Run};
 pub(crate) use membership::{Membership, Overlap};
 pub(crate) use poll::{Counted, Poll};
@@ -53,10 +53,7 @@ pub(crate) struct Peers {
     conflicts: Vec<Conflict>,
     /// The conflict over which this process has resigned. It then accepts no peer, and stops once one confirms it.
     resigned: Option<Conflict>,
-    /// Whether this seat is in a room, where each reload of a page can leave stale links behind.
-    pub(crate) is_in_room: bool,
-    /// Whether an instance runs this node. It restarts a store that has moved, and follows a recovery.
-    pub(crate) is_in_instance: bool,
+    pub(crate) manager: Option<Manager>,
     links: Map<LinkId, Link>,
     electorate: Electorate,
     addresses: Addresses,
@@ -135,6 +132,10 @@ pub(crate) struct GreetedAs {
 }
 
 impl Peers {
+    pub(crate) fn is_in_room(&self) -> bool {
+        self.manager == Some(Manager::Room)
+    }
+
     pub(crate) fn new(nonce: u64) -> Self {
         Self { nonce, ..Self::default() }
     }

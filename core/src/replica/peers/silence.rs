@@ -53,7 +53,7 @@ impl Peers {
             Some(_) => electorate.voter_links().len() + 1,
             None => electorate.claimant_links().len(),
         };
-        !self.is_in_room
+        !self.is_in_room()
             && !self.links.is_empty()
             && linked == electorate.seats().count()
             && (cx.me.seat.is_none() || electorate.may_vote())

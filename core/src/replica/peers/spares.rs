@@ -36,7 +36,7 @@ impl Peers {
             |seat: Seat| seat.get() > roster.cluster_size || next.removed.iter().any(|of| of.seat == seat);
         let is_holder = |of: &Seated| roster.holder(of.seat) == Some(of.store);
         // A device or an instance has one store, so a cluster can shrink to it only by moving that store to seat 1.
-        let shrinks = (self.is_in_room || self.is_in_instance) && next.cluster_size == 1;
+        let shrinks = self.manager.is_some() && next.cluster_size == 1;
         let may_move = shrinks && cx.rules.stores_move_to_the_only_seat();
         let may_join = |of: &Seated| {
             is_free(of.seat)

@@ -22,7 +22,7 @@ fn precedes(earlier: Claim, later: Claim) -> bool {
 impl Peers {
     /// Whether this is a seat that takes no restart on trust. Tabs take over stores routinely, and do not copy them.
     pub(super) fn expects_copies(&self, cx: &Context, link: LinkId) -> bool {
-        let is_among_tabs = self.is_in_room || self.links.get(&link).is_some_and(|link| link.attested);
+        let is_among_tabs = self.is_in_room() || self.links.get(&link).is_some_and(|link| link.attested);
         cx.me.seat.is_some() && !is_among_tabs && cx.rules.refuse_copies()
     }
 

@@ -34,7 +34,6 @@ impl RoomHandler<'_> {
         if within > 0 {
             self.send_notices();
         }
-        self.peers.is_in_room = true;
         self.check_freshness();
         self.find_standbys();
         let gathered = self.gather(is_recovering);

@@ -18,8 +18,8 @@ use paxoskv_core::replica::stored_acceptor;
 use paxoskv_core::storage::{self, Batch, NoStorage};
 use paxoskv_core::transport::{CloseReason, Event, LinkId, NoTransport};
 use paxoskv_core::{
-    Bootstrap, Builder, Cluster, Epoch, Error, NextRoster, NoTimer, SavedKey, Seat, Settings, Storage, Timer,
-    Transport,
+    Bootstrap, Builder, Cluster, Epoch, Error, Manager, NextRoster, NoTimer, SavedKey, Seat, Settings,
+    Storage, Timer, Transport,
 };
 use paxoskv_support::dice::Dice;
 use paxoskv_support::virtual_time::{SlowStorage, VirtualTimer};
@@ -132,7 +132,12 @@ impl Process {
         let dials = Rc::<RefCell<Dials>>::default();
         let transport = Dialling { inner: self.site.network.endpoint(name), dials: dials.clone() };
         let builder = builder.settings(Settings::for_peers()).entropy(self.site.dice.borrow_mut().bytes());
-        let built = builder.storage(storage).transport(transport).timer(self.site.timer.clone()).build();
+        let built = builder
+            .managed_by(Manager::Instance)
+            .storage(storage)
+            .transport(transport)
+            .timer(self.site.timer.clone())
+            .build();
         let (cluster, driver) = built.unwrap();
         let (driver, end) = driver.remote_handle();
         self.spawn(driver);

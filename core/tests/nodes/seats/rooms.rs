@@ -9,7 +9,7 @@ use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::room::{Action, Host, Policy, Seating};
 use paxoskv_core::transport::Event;
 use paxoskv_core::wire::{Message, read_frame, write_frame};
-use paxoskv_core::{Cluster, Error, Rule, Rules, Seat};
+use paxoskv_core::{Cluster, Error, Manager, Rule, Rules, Seat};
 
 use paxoskv_support::stepped::key;
 use paxoskv_support::virtual_time::World;
@@ -38,7 +38,8 @@ impl Room {
         let policy = Policy { shrink: true, heartbeat: 500, ..Policy::default() };
         let start = |seat: u8| {
             let (store, seating) = (MemoryStorage::new(), Seating::new(policy, observer.clone()));
-            let builder = world.node(&seat.to_string()).seat(seat).storage(store.clone());
+            let builder =
+                world.node(&seat.to_string()).seat(seat).managed_by(Manager::Room).storage(store.clone());
             let (node, driver) = builder.entropy([seat; 32]).dial(addresses()).build().unwrap();
             let driver = world.spawner().spawn_local_with_handle(driver).unwrap();
             (seat, Device { store, seating, node, driver })
@@ -68,7 +69,8 @@ impl Room {
         let Device { store, seating, node, driver } = self.devices.remove(&number).unwrap();
         self.world.run(async move { node.leave().await });
         self.world.run(driver).unwrap();
-        let builder = self.world.node(MOVED).seat(seat.get()).spare().storage(store.clone());
+        let builder =
+            self.world.node(MOVED).seat(seat.get()).managed_by(Manager::Room).spare().storage(store.clone());
         let (node, driver) = builder.entropy([10 + number; 32]).dial(addresses()).build().unwrap();
         let driver = self.world.spawner().spawn_local_with_handle(driver).unwrap();
         self.devices.insert(number, Device { store, seating, node, driver });

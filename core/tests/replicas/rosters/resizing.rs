@@ -5,7 +5,9 @@ use std::time::Duration;
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::replica::Replica;
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
-use paxoskv_core::{Epoch, Generation, NextRoster, Opening, Register, Rule, Rules, SeatState, Settings};
+use paxoskv_core::{
+    Epoch, Generation, Manager, NextRoster, Opening, Register, Rule, Rules, SeatState, Settings,
+};
 use paxoskv_support::stepped::{Loaded, Setup, World, get, key, put, watch};
 
 /// Proposes another size at a node. Whether that was decided within a second.
@@ -49,9 +51,11 @@ fn a_cluster_grows_and_shrinks() {
 fn only_a_room_moves_a_store_to_its_last_seat() {
     for is_room in [false, true] {
         let mut world = World::new();
-        for seat in (1..=3).filter(|_| is_room) {
+        for seat in 1..=3 {
+            // Reading this status must not make it a room.
             world.call(seat, Op::StoreStatus { within: 0, is_recovering: false }, None);
         }
+        world.nodes.values_mut().filter(|_| is_room).for_each(|node| node.set_manager(Manager::Room));
         let mut next = NextRoster::resized(&world.status(2), 1);
         let (first, moved) = (next.seats[0].clone(), world.holder(2, 2));
         next.seats[0].store = moved;

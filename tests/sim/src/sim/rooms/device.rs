@@ -14,7 +14,7 @@ use futures::{FutureExt, StreamExt};
 use paxoskv_core::memory::{MemoryStorage, Network};
 use paxoskv_core::room::{Action, Host, Millis, Policy, Seating};
 use paxoskv_core::storage::Batch;
-use paxoskv_core::{Cluster, Error, Settings, Statuses, Transport};
+use paxoskv_core::{Cluster, Error, Manager, Settings, Statuses, Transport};
 
 use crate::sim::rates::{Measurements, Metric};
 use paxoskv_support::dice::{Dice, Stream, Streams};
@@ -197,8 +197,8 @@ impl Device {
             .settings(settings())
             .entropy(world.dice(Stream::Host(self.number)).bytes());
         let builder = match action {
-            _ if creates => builder.seat(1).cluster_size(1),
-            Action::Start(seat) => builder.seat(seat.get()).spare(),
+            _ if creates => builder.seat(1).cluster_size(1).managed_by(Manager::Room),
+            Action::Start(seat) => builder.seat(seat.get()).spare().managed_by(Manager::Room),
             Action::Inspect => builder.seat(1).spare(),
             _ => builder,
         };
