@@ -132,7 +132,7 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
         }
         let reports = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
         pacing.answered(reports.clone().filter(|its| its.nonce != self.report.nonce).count());
-        let withdrawn = reports.filter(|its| its.says(|its| its.is_leaving) && !its.has_old_store);
+        let withdrawn = reports.filter(|its| its.details.is_leaving && !its.has_old_store);
         let withdrawn: Vec<_> = withdrawn.map(|report| report.directory).collect();
         let is_void =
             |founders: &Vec<Founder>| matches!(&founders[..], [only] if withdrawn.contains(&only.directory));

@@ -90,7 +90,7 @@ impl Departure {
     pub(super) fn has_only_elastic_seats(scene: Scene<'_>) -> bool {
         let seats = scene.view.status.seats.iter().filter(|seat| seat.is_up());
         let mut known = seats.filter_map(|seat| scene.survey.instance_of(seat.store?));
-        known.all(|(_, report)| report.says(|its| its.is_elastic))
+        known.all(|(_, report)| report.details.is_elastic)
     }
 
     /// Below three seats, the others are never a quorum, and the heir completes it.

@@ -14,15 +14,13 @@ impl Report {
             Some(format!("its peers are {}", Quoted(&self.peers.join(","))))
         } else if self.size != own.size {
             Some(format!("its cluster size is {}, not {}", self.size, own.size))
-        } else if self.says(|its| its.is_elastic) != own.says(|own| own.is_elastic) {
+        } else if self.details.is_elastic != own.details.is_elastic {
             Some("only one of the two is `elastic`".into())
         } else if self.backup.zip(own.backup).is_some_and(|(its, own)| its != own) {
             Some("its `restoreFrom` is another backup".into())
-        } else if own.backup.is_some() && self.details.is_none() {
-            Some("its release cannot restore a backup".into())
-        } else if self.says(|its| its.is_leaving) {
+        } else if self.details.is_leaving {
             Some("it is leaving".into())
-        } else if self.says(|its| !its.may_create) {
+        } else if !self.details.may_create {
             Some("it may not create a cluster".into())
         } else {
             self.peers.is_empty().then(|| "it has not found its peers".into())
@@ -125,6 +123,7 @@ mod tests {
             peers,
             directory: [id; 16],
             nonce: [id; 16],
+            details: Details { may_create: true, ..Details::default() },
             ..Report::default()
         }
     }
@@ -143,7 +142,7 @@ mod tests {
 
     #[test]
     fn names_who_is_missing_or_disagrees() {
-        let with = |details| Report { details: Some(details), ..report(3) };
+        let with = |details| Report { details, ..report(3) };
         for (answer, expected) in [
             (Err("no answer".into()), "c (no answer)"),
             (Ok(Report { cluster: "shop".into(), ..report(3) }), "c (it is in cluster \"shop\")"),
@@ -162,13 +161,11 @@ mod tests {
     }
 
     #[test]
-    fn a_restore_waits_for_another_backup_and_an_earlier_release() {
-        let details = Some(Details { may_create: true, ..Details::default() });
-        let own = Report { details, backup: Some(1), ..report(1) };
+    fn a_restore_waits_for_another_backup() {
+        let own = Report { backup: Some(1), ..report(1) };
         let reason = |backup| Report { backup, ..own.clone() }.disagreement(&own);
         assert_eq!((reason(None), reason(Some(1))), (None, None));
         assert!(reason(Some(2)).unwrap().contains("another backup"));
-        assert!(report(2).disagreement(&own).unwrap().contains("its release"));
     }
 
     #[test]

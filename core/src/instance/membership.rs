@@ -403,13 +403,12 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
     }
 
     /// Returns whether the store's instance stays until this epoch is over. Otherwise the store could be seated after it
-    /// has gone. An instance of release 0.1.1 is not asked, because it keeps its directory.
+    /// has gone.
     async fn reserve(&self, store: StoreId, epoch: Epoch) -> bool {
         let survey = self.survey();
-        let Some((address, report)) = survey.instance_of(store) else { return false };
+        let Some((address, _)) = survey.instance_of(store) else { return false };
         let request = Request::Reserve { store, epoch };
-        report.details.is_none()
-            || matches!(self.io.request(address, &request, REQUEST_TIMEOUT).await, Ok(Reply::Done {}))
+        matches!(self.io.request(address, &request, REQUEST_TIMEOUT).await, Ok(Reply::Done {}))
     }
 
     /// Prepares a restart after a refusal, with a new store if the cluster has no use for this one.

@@ -6,7 +6,7 @@ use crate::replica::{Contents, created_for, has_never_run};
 use crate::storage;
 use crate::types::{ClusterId, Error, Seat};
 
-/// A record has this format only if it needs it, so that release 0.1.1 can read the others.
+/// A record has this format only if it needs it.
 const FORMAT: u32 = 2;
 
 /// A random name.

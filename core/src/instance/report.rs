@@ -2,7 +2,7 @@
 // See `docs/internals/formats.md#instances`.
 
 use super::record::{Id, Recovered};
-use crate::codec::{Malformed, Reader, Wire, Writer, encode, wire_struct};
+use crate::codec::{Malformed, Reader, Wire, Writer, wire_struct};
 use crate::types::{ClusterId, Epoch, StoreId};
 
 /// An instance's first frame on every connection.
@@ -21,8 +21,7 @@ pub(super) struct Report {
     /// Whether it still has a store from an earlier attempt.
     pub(super) has_old_store: bool,
     pub(super) has_cluster: bool,
-    /// `None` from release 0.1.1, which takes no requests either.
-    pub(super) details: Option<Details>,
+    pub(super) details: Details,
     /// The checksum of the backup from which it would create the cluster.
     pub(super) backup: Option<u32>,
 }
@@ -92,14 +91,16 @@ impl Report {
         self.attempt.write(&mut w);
         self.has_old_store.write(&mut w);
         self.has_cluster.write(&mut w);
-        self.details.iter().for_each(|details| w.raw(&encode(details)));
+        self.details.write(&mut w);
         self.backup.iter().for_each(|backup| backup.write(&mut w));
         w.finish()
     }
 
     /// Later releases may append further items.
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, String> {
-        Self::read(&mut Reader::new(bytes)).map_err(|_| "its answer is malformed".into())
+        Self::read(&mut Reader::new(bytes)).map_err(|_| {
+            "its report is incomplete or malformed: upgrade it to 0.1.2 or later, or stop it".into()
+        })
     }
 
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
@@ -113,7 +114,7 @@ impl Report {
             attempt: Wire::read(r)?,
             has_old_store: Wire::read(r)?,
             has_cluster: Wire::read(r)?,
-            details: Wire::read(r).ok(),
+            details: Wire::read(r)?,
             backup: u32::read(r).ok(),
         })
     }
@@ -122,13 +123,8 @@ impl Report {
         self.has_cluster && self.cluster == name
     }
 
-    /// Whether it has details, and they pass the test.
-    pub(super) fn says(&self, test: impl FnOnce(&Details) -> bool) -> bool {
-        self.details.as_ref().is_some_and(test)
-    }
-
     pub(super) fn store(&self) -> Option<&StoreSummary> {
-        self.details.as_ref()?.store.as_ref()
+        self.details.store.as_ref()
     }
 }
 
@@ -154,16 +150,15 @@ mod tests {
     }
 
     #[test]
-    fn starts_with_the_report_of_the_previous_release() {
+    fn a_report_without_details_is_an_error() {
         let id = format!("50{}", "00".repeat(16));
         let bytes = Hex::decode(&format!("88646a6f627303816161{id}{id}80f4f4")).unwrap();
-        assert_eq!(Report::decode(&bytes), Ok(report()));
-        assert!(Report { details: Some(Details::default()), ..report() }.encode().starts_with(&bytes));
+        assert!(Report::decode(&bytes).unwrap_err().contains("upgrade it"));
+        assert!(report().encode().starts_with(&bytes));
     }
 
     #[test]
     fn ignores_items_of_later_releases() {
-        let report = Report { details: Some(Details::default()), ..report() };
-        assert_eq!(Report::decode(&[report.encode(), vec![0x80]].concat()), Ok(report));
+        assert_eq!(Report::decode(&[report().encode(), vec![0x80]].concat()), Ok(report()));
     }
 }

@@ -278,19 +278,22 @@ impl<N, C> Drop for Io<N, C> {
 pub(super) enum NoAnswer {
     /// It may be running behind a partition.
     Silent,
+    /// It is running, and may be in a cluster, but its report cannot be decoded.
+    Unreadable(String),
     Failed(String),
 }
 
 impl fmt::Display for NoAnswer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if let Self::Failed(why) = self { why } else { "no answer" })
+        f.write_str(if let Self::Failed(why) | Self::Unreadable(why) = self { why } else { "no answer" })
     }
 }
 
 impl<N: Network, C: Timer> Io<N, C> {
     pub(super) async fn report_of(&self, address: &str, limit: Duration) -> Result<Report, NoAnswer> {
         let answer = within(&self.timer, self.network.ask(address, None), limit).await;
-        answer.ok_or(NoAnswer::Silent)?.and_then(|bytes| Report::decode(&bytes)).map_err(NoAnswer::Failed)
+        Report::decode(&answer.ok_or(NoAnswer::Silent)?.map_err(NoAnswer::Failed)?)
+            .map_err(NoAnswer::Unreadable)
     }
 
     pub(super) async fn request(

@@ -60,7 +60,7 @@ pub(super) struct Instance<'a, H: Host, N, C> {
     pub(super) node: Option<H::Node>,
     /// `None` while the instance has no address and no directory.
     pub(super) record: Option<Record>,
-    /// Its report without the details.
+    /// Its report, except for the details.
     pub(super) report: Report,
     pub(super) details: Details,
     pub(super) following: Option<Following>,
@@ -151,7 +151,7 @@ impl<'a, H: Host, N: Network, C: Timer> Instance<'a, H, N, C> {
     }
 
     pub(super) fn whole_report(&self) -> Report {
-        Report { details: Some(self.details.clone()), ..self.report.clone() }
+        Report { details: self.details.clone(), ..self.report.clone() }
     }
 
     pub(super) fn lineage(&self) -> Lineage {

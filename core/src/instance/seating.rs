@@ -185,8 +185,7 @@ impl Seating {
         let heirs = spares(status).filter(|seat| seat.has_copied()).filter_map(|seat| seat.store);
         heirs.filter(|store| !chosen.contains(store) && self.may_ask(scene, *store)).min_by_key(|store| {
             let instance = survey.instance_of(*store);
-            let is_stranger =
-                instance.is_some_and(|(_, its)| its.says(|its| its.configured != scene.configured));
+            let is_stranger = instance.is_some_and(|(_, its)| its.details.configured != scene.configured);
             let neighbours = hosts.iter().filter(|host| survey.host_of(*store) == Some(host)).count();
             (is_stranger, neighbours, !survey.is_listed(*store), instance.map(|(address, _)| address))
         })

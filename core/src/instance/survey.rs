@@ -37,7 +37,7 @@ pub(super) struct Seen {
     pub(super) asked_at: Duration,
     /// The last report, unless a request has failed since. It outlasts a timeout.
     pub(super) report: Option<Report>,
-    /// Whether the last request has timed out.
+    /// Whether the last request has timed out, or its answer was unreadable. The instance may be running.
     pub(super) is_silent: bool,
     pub(super) timeouts: Timeouts,
 }
@@ -80,7 +80,7 @@ impl Survey {
                 targets.extend((!targets.contains(address)).then(|| address.clone()));
             }
         }
-        let is_member = |its: &Report| its.says(|its| its.cluster.is_some() && its.cluster == self.cluster);
+        let is_member = |its: &Report| its.details.cluster.is_some() && its.details.cluster == self.cluster;
         for (address, seen) in &self.seen {
             let remains = !seen.is_silent && seen.report.as_ref().is_some_and(is_member);
             targets.extend((remains && !targets.contains(address)).then(|| address.clone()));
@@ -106,7 +106,7 @@ impl Survey {
             seen.report.as_ref().and_then(|report| Some((report, report.store()?.id)))
         {
             self.leavers.retain(|leaver| *leaver != store);
-            self.leavers.extend(report.says(|its| its.is_leaving).then_some(store));
+            self.leavers.extend(report.details.is_leaving.then_some(store));
         }
         if seen.is_silent {
             seen.report = self.seen.remove(&address).and_then(|earlier| earlier.report);
@@ -133,7 +133,7 @@ impl Survey {
     }
 
     pub(super) fn details(&self) -> impl Iterator<Item = (&str, &Details)> {
-        self.reports().into_iter().filter_map(|(address, report)| Some((address, report.details.as_ref()?)))
+        self.reports().into_iter().map(|(address, report)| (address, &report.details))
     }
 
     /// The instances that have reported a quorum in reply to their last request, if that was sent at or after `since`.
@@ -143,17 +143,10 @@ impl Survey {
             .filter(move |(address, its)| its.has_quorum && self.seen.get(*address).is_some_and(is_fresh))
     }
 
-    /// The address and the report of a store's instance. One of release 0.1.1 is known only by its address.
+    /// The address and the report of a store's instance.
     pub(super) fn instance_of(&self, store: StoreId) -> Option<(&str, &Report)> {
-        let older = self.addresses_of(store).iter().filter(|address| {
-            self.seen
-                .get(*address)
-                .and_then(|seen| seen.report.as_ref())
-                .is_some_and(|its| its.details.is_none())
-        });
         let has_store = |address: &&String| self.seen.get(*address).is_some_and(|seen| seen.has_store(store));
-        let address =
-            self.listed.iter().chain(self.seen.keys()).find(has_store).into_iter().chain(older).next()?;
+        let address = self.listed.iter().chain(self.seen.keys()).find(has_store)?;
         Some((address, self.seen.get(address)?.report.as_ref()?))
     }
 
@@ -195,7 +188,7 @@ impl Survey {
         };
         self.targets().iter().filter(|address| !is_of_leaver(address)).any(|address| {
             match self.seen.get(address) {
-                Some(Seen { report: Some(report), .. }) if report.says(|its| its.is_leaving) => false,
+                Some(Seen { report: Some(report), .. }) if report.details.is_leaving => false,
                 Some(seen) if seen.asked_at >= since && !seen.is_silent => {
                     seen.report.as_ref().is_some_and(|report| stays(report, cluster))
                 }
@@ -212,7 +205,7 @@ impl Seen {
 }
 
 fn stays(report: &Report, cluster: ClusterId) -> bool {
-    !report.says(|its| its.is_leaving || its.cluster.is_some_and(|other| other != cluster))
+    !report.details.is_leaving && report.details.cluster.is_none_or(|own| own == cluster)
 }
 
 /// The host in `host:port`, a URL or a multiaddress.

@@ -9,7 +9,7 @@ use futures::future::{Either, select};
 use futures::stream::FuturesUnordered;
 
 use super::Network;
-use super::report::{Details, Report};
+use super::report::Report;
 use super::requests::Request;
 use super::responder::{Io, NoAnswer};
 use super::survey::Seen;
@@ -58,15 +58,16 @@ impl<N: Network, C: Timer> Io<N, C> {
         if answer.as_ref().is_ok_and(|its| self.responder.read(|shared| invites(&shared.report, its))) {
             self.request(&address, &Request::Invite {}, MAX_WAIT).await.ok();
         }
-        let is_silent = answer == Err(NoAnswer::Silent);
+        let is_silent = matches!(answer, Err(NoAnswer::Silent | NoAnswer::Unreadable(_)));
         (address, Seen { asked_at, report: answer.ok(), is_silent, timeouts })
     }
 }
 
 /// Whether a peer of the same deployment has yet to learn of this instance's working cluster.
 fn invites(own: &Report, its: &Report) -> bool {
-    let is_peer = |own: &Details| its.says(|its| its.configured == own.configured);
     !its.has_cluster
         && its.cluster == own.cluster
-        && own.says(|own| own.has_quorum && !own.is_leaving && is_peer(own))
+        && its.details.configured == own.details.configured
+        && own.details.has_quorum
+        && !own.details.is_leaving
 }

@@ -51,7 +51,11 @@ impl<N: Network, C: Timer> Io<N, C> {
             let (call, reply) = self.responder.until(|shared| shared.calls.pop_front()).await;
             let result = match call {
                 _ if reply.is_canceled() => continue,
-                Call::Plan => survivors::plan(&self.survivors().await).map(|plan| Reply::Plan { plan }),
+                Call::Plan => self
+                    .survivors()
+                    .await
+                    .and_then(|all| survivors::plan(&all))
+                    .map(|plan| Reply::Plan { plan }),
                 Call::Recover(plan) => self.recover(&plan, &mut random, grace).await.map(|()| Reply::Done {}),
             };
             reply.send(result.unwrap_or_else(|why| Reply::Failed { why })).ok();
@@ -59,7 +63,9 @@ impl<N: Network, C: Timer> Io<N, C> {
     }
 
     /// The instances of this name that answer and stay, in the order of their directories.
-    async fn survivors(&self) -> Vec<Survivor> {
+    ///
+    /// Fails if a report is unreadable, because that instance may have a quorum.
+    async fn survivors(&self) -> Result<Vec<Survivor>, String> {
         let addresses = self.responder.read(|shared| shared.survey.targets());
         let mut asking = Vec::new();
         for address in &addresses {
@@ -71,20 +77,23 @@ impl<N: Network, C: Timer> Io<N, C> {
         let name = own.cluster.clone();
         let mut all = Vec::from_iter(has_directory.then_some(Survivor { address: None, report: own }));
         for (address, report) in addresses.into_iter().zip(answers) {
+            if let Err(NoAnswer::Unreadable(why)) = report {
+                return Err(format!("cannot recover beside the instance at {address}, because {why}"));
+            }
             let is_new = |report: &Report| all.iter().all(|known| known.report.directory != report.directory);
             let report = report.ok().filter(|report| report.cluster == name && is_new(report));
             all.extend(report.map(|report| Survivor { address: Some(address), report }));
         }
         // One that leaves takes no orders, but still shows a quorum.
-        all.retain(|survivor| !survivor.report.says(|its| its.is_leaving && !its.has_quorum));
+        all.retain(|survivor| !survivor.report.details.is_leaving || survivor.report.details.has_quorum);
         all.sort_by_key(|survivor| survivor.report.directory);
-        all
+        Ok(all)
     }
 
     async fn recover(&self, plan: &RecoveryPlan, random: &mut Random, grace: Duration) -> Result<(), String> {
         let (recovery, mut failures) = (random.name(), 0);
         loop {
-            let survivors = self.survivors().await;
+            let survivors = self.survivors().await?;
             let result =
                 match survivors.iter().find(|survivor| survivor.address.is_none()).or(survivors.first()) {
                     _ if survivors.iter().any(|survivor| survivor.has_moved_on(plan)) => Ok(()),
@@ -115,8 +124,8 @@ impl<N: Network, C: Timer> Io<N, C> {
 
     async fn await_quorum(&self, plan: &RecoveryPlan) -> Result<(), String> {
         let serving = self.responder.until(|shared| {
-            let is_new = shared.report.says(|own| own.cluster.is_some_and(|id| !plan.clusters.contains(&id)));
-            (is_new && shared.report.says(|own| own.has_quorum)).then_some(())
+            let own = &shared.report.details;
+            (own.has_quorum && own.cluster.is_some_and(|id| !plan.clusters.contains(&id))).then_some(())
         });
         let why = "the recovered cluster has no quorum yet: see the instances' logs";
         within(&self.timer, serving, REPLY_TIMEOUT).await.ok_or_else(|| why.into())
@@ -218,8 +227,7 @@ impl<N: Network, C: Timer> Io<N, C> {
     ) -> Result<Option<Contents>, Setback> {
         let mut merged: Option<Contents> = None;
         for (survivor, length) in sealed.iter().zip(lengths) {
-            if !survivor.report.says(|its| its.source().is_some_and(|store| plan.stores.contains(&store.id)))
-            {
+            if !survivor.report.details.source().is_some_and(|store| plan.stores.contains(&store.id)) {
                 continue;
             }
             let unusable = |why: String| {

@@ -20,12 +20,12 @@ impl Survivor {
     }
 
     pub(super) fn cluster(&self) -> Option<ClusterId> {
-        self.report.details.as_ref()?.cluster
+        self.report.details.cluster
     }
 
     /// Whether it is in a cluster that was made after `plan`.
     pub(super) fn has_moved_on(&self, plan: &RecoveryPlan) -> bool {
-        let recovered = self.report.details.as_ref().and_then(|its| its.recovered.as_ref());
+        let recovered = self.report.details.recovered.as_ref();
         recovered.is_some_and(|recovered| !plan.clusters.contains(&recovered.cluster))
     }
 }
@@ -33,19 +33,13 @@ impl Survivor {
 /// # Errors
 /// Why these instances must not or cannot recover, and what to do.
 pub(super) fn plan(survivors: &[Survivor]) -> Result<RecoveryPlan, String> {
-    if let Some(older) = survivors.iter().find(|survivor| survivor.report.details.is_none()) {
-        return Err(format!(
-            "cannot recover: {} runs an earlier release, so upgrade or stop it",
-            older.name()
-        ));
-    }
-    if let Some(serving) = survivors.iter().find(|survivor| survivor.report.says(|its| its.has_quorum)) {
+    if let Some(serving) = survivors.iter().find(|survivor| survivor.report.details.has_quorum) {
         return Err(format!("cannot recover a cluster that has a quorum, as {} reports", serving.name()));
     }
     if survivors.is_empty() {
         return Err("cannot recover: no instance with a data directory answers, so start one".into());
     }
-    let details = || survivors.iter().filter_map(|survivor| survivor.report.details.as_ref());
+    let details = || survivors.iter().map(|survivor| &survivor.report.details);
     let stores = sources(&details().collect::<Vec<_>>())?;
     let latest = stores.iter().max_by_key(|store| store.epoch);
     let is_seated = |store: &&&StoreSummary| latest.is_some_and(|latest| latest.holders.contains(&store.id));

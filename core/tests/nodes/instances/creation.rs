@@ -98,6 +98,24 @@ fn two_wiped_instances_do_not_start_afresh() {
     deployment.assert_waits_for(3, "seat 1, seat 2");
 }
 
+#[test]
+fn a_report_without_details_blocks_a_second_cluster() {
+    let mut deployment = Deployment::ready(3);
+    deployment.site.outdated.borrow_mut().insert(address(3));
+    // These are enough for a cluster, and only the report of instance 3 can tell them of the first.
+    let peers = Rc::new(RefCell::new(addresses(3..=6)));
+    for machine in 4..=6 {
+        (1..=2).for_each(|seat| deployment.cut(seat, machine));
+        deployment.site.network.cut(&client_name(&address(machine)), &address(3));
+        deployment.start_with(machine, peers.clone(), true);
+    }
+    deployment.write(4);
+    deployment.pass(60.0);
+    deployment.assert_one_cluster();
+    deployment.assert_waits_for(4, "app003 (its report is incomplete or malformed: upgrade it to 0.1.2");
+    assert_eq!(deployment.written.borrow().len(), 1);
+}
+
 /// Instance 3 agrees to the creation, and never hears of its result.
 #[test]
 fn data_that_only_the_lost_seats_had_is_not_replaced() {

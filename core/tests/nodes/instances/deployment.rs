@@ -61,6 +61,7 @@ impl Deployment {
             dice: RefCell::new(Dice::new(seed)),
             responders: RefCell::default(),
             silent: RefCell::default(),
+            outdated: RefCell::default(),
             rosters: RefCell::default(),
             attempts: RefCell::default(),
             cuts: RefCell::default(),

@@ -34,6 +34,8 @@ pub(super) struct Site {
     pub(super) responders: RefCell<BTreeMap<String, Responder>>,
     /// The addresses at which no machine refuses a connection either.
     pub(super) silent: RefCell<BTreeSet<String>>,
+    /// The addresses whose reports end before the details.
+    pub(super) outdated: RefCell<BTreeSet<String>>,
     /// Every roster that any store has accepted, with the epoch that it follows.
     pub(super) rosters: RefCell<Vec<(Option<Epoch>, NextRoster)>>,
     /// The attempt for which each machine's store was started with the right to bootstrap.
@@ -208,7 +210,17 @@ impl Host {
 
 /// The nonces in a report (`docs/internals/formats.md#instances`).
 fn attempt_in(report: &[u8]) -> Result<Vec<u8>, Malformed> {
+    read_to_attempt(&mut Reader::new(report))
+}
+
+fn without_details(report: &[u8]) -> Result<Vec<u8>, Malformed> {
     let mut reader = Reader::new(report);
+    read_to_attempt(&mut reader)?;
+    // Two flags follow.
+    Ok(report[..reader.position() + 2].to_vec())
+}
+
+fn read_to_attempt(reader: &mut Reader<'_>) -> Result<Vec<u8>, Malformed> {
     let _start = (reader.array()?, reader.text()?, reader.uint()?);
     for _peer in 0..reader.array()? {
         reader.text()?;
@@ -315,6 +327,9 @@ impl instance::Network for Host {
         let responder = self.0.site.responders.borrow().get(address).cloned();
         let answer = match (responder.as_ref().and_then(Responder::report), responder.zip(request)) {
             (Some(_), Some((responder, request))) => Some(responder.answer(&request).await),
+            (Some(report), _) if self.0.site.outdated.borrow().contains(address) => {
+                Some(without_details(&report).unwrap())
+            }
             (report, _) => report,
         };
         self.travel(address).await;

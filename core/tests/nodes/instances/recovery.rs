@@ -39,6 +39,17 @@ fn refuses_while_any_instance_has_a_quorum() {
 }
 
 #[test]
+fn refuses_beside_an_instance_whose_report_is_unreadable() {
+    let mut deployment = Deployment::ready(3);
+    (1..=2).for_each(|seat| deployment.cut(3, seat));
+    deployment.site.cuts.take();
+    deployment.site.outdated.replace(addresses(1..=2).into_iter().collect());
+    deployment.pass(30.0);
+    let error = deployment.plan_recovery(3).unwrap_err().to_string();
+    assert!(error.contains("app001") && error.contains("upgrade it"), "{error}");
+}
+
+#[test]
 fn survivors_and_new_instances_keep_the_data_and_grow() {
     let mut deployment = without_quorum(3);
     (1..=2).for_each(|machine| deployment.start(machine));
