@@ -1,9 +1,7 @@
 //! Barriers.
 //!
 //! Each waiting party holds a *slot*, attached to its session. Whoever sees enough of them at once puts the key that
-//! opens the barrier. Slots are names, because seats of every release compact those. So is an opening that expires.
-//!
-//! Parties of the previous release have their slots beside the permanent opening. They count too.
+//! opens the barrier. Slots are names, which compaction frees. So is an opening that expires.
 
 use std::future::{IntoFuture, pending};
 use std::pin::{Pin, pin};
@@ -14,11 +12,10 @@ use futures::future::{Either, select, select_all};
 use sha2::{Digest, Sha256};
 
 use crate::api::call::{BoxFuture, Call, Caller, timeout_method};
-use crate::api::{Cluster, Listed, Put, Session};
-use crate::codec::{Hex, Reader};
+use crate::api::{Cluster, Put, Session};
+use crate::codec::Hex;
 use crate::sorted::Set;
 use crate::types::{BARRIER_OPEN, BARRIERS, Effect, Error, Generation, SessionId, Value};
-use crate::wire::Version;
 
 /// The maximum number of parties.
 const PARTIES: u32 = 4_096;
@@ -122,7 +119,13 @@ impl IntoFuture for BarrierWait {
                 ));
             }
             let prefix = format!("{PREFIX}{}/", Hex(&Sha256::digest(&name)[..16]));
-            let party = Party { call: self.caller.begin(), old_prefix: name + "/", prefix, parties, expiry };
+            let party = Party {
+                call: self.caller.begin(),
+                permanent: opening(&(name + "/")),
+                prefix,
+                parties,
+                expiry,
+            };
             party.run().await.map_err(|error| error.with_effect(Effect::None))
         })
     }
@@ -135,8 +138,8 @@ struct Party {
     call: Call,
     /// The start of the barrier's keys in [`NAMES`].
     prefix: String,
-    /// The same in [`BARRIERS`].
-    old_prefix: String,
+    /// The key in [`BARRIERS`] that opens it for good.
+    permanent: String,
     parties: u32,
     expiry: Option<Duration>,
 }
@@ -163,7 +166,7 @@ impl Party {
         let token = self.take_slot(session).await?;
         let steps: [Step<'_>; 5] = [
             Box::pin(self.open_when_complete()),
-            Box::pin(self.until_set(BARRIERS, opening(&self.old_prefix))),
+            Box::pin(self.until_set(BARRIERS, self.permanent.clone())),
             Box::pin(self.until_set(NAMES, opening(&self.prefix))),
             Box::pin(self.poll_opening()),
             Box::pin(async { Err(self.call.timed_out().await) }),
@@ -208,59 +211,32 @@ impl Party {
         owner.incarnation == own.id().incarnation && self.call.cluster.has_dropped(owner.n)
     }
 
-    /// Returns when this party has opened the barrier.
-    ///
-    /// The last party to take a slot sees all the others. But one of the previous release sees only its own kind, so
-    /// this counts again whenever such a party arrives.
+    /// Returns only if this party opens the barrier. The last party to take a slot sees all the others.
     async fn open_when_complete(&self) -> Result<(), Error> {
-        if self.open_if_complete().await? {
-            return Ok(());
-        }
-        // A watch of a prefix is costly, and the first such party takes slot 0.
-        let mut first = self.call.cluster.watch(&format!("{}0", self.old_prefix)).library(BARRIERS);
-        while first.try_next().await?.ok_or(Error::Closed)?.version() == Version::default() {}
-        let mut arrivals = self.call.cluster.watch_prefix(&self.old_prefix).library(BARRIERS);
-        while !self.open_if_complete().await? {
-            arrivals.try_next().await?.ok_or(Error::Closed)?;
-        }
-        Ok(())
-    }
-
-    async fn open_if_complete(&self) -> Result<bool, Error> {
         // Parties that two consecutive listings show were there at the same time.
-        let (first, has_old) = self.present().await?;
-        if first.len() < self.parties as usize {
-            return Ok(false);
+        let first = self.present().await?;
+        if first.len() < self.parties as usize
+            || self.present().await?.iter().filter(|party| first.contains(party)).count()
+                < self.parties as usize
+        {
+            return pending().await;
         }
-        let (second, _) = self.present().await?;
-        if second.iter().filter(|party| first.contains(party)).count() < self.parties as usize {
-            return Ok(false);
+        match self.expiry {
+            Some(time) => self.put(NAMES, &opening(&self.prefix)).expires_in(time).await.map(drop),
+            None => self.put(BARRIERS, &self.permanent).await.map(drop),
         }
-        match self.expiry.filter(|_| !has_old) {
-            Some(time) => self.put(NAMES, &opening(&self.prefix)).expires_in(time).await?,
-            None => self.put(BARRIERS, &opening(&self.old_prefix)).await?,
-        };
-        Ok(true)
     }
 
-    /// The sessions that have slots, and whether one is of the previous release. A late copy of a put can give a
-    /// session a second slot.
-    async fn present(&self) -> Result<(Set<SessionId>, bool), Error> {
-        let (mut sessions, mut has_old) = (Set::new(), false);
-        for (bucket, prefix) in [(NAMES, &self.prefix), (BARRIERS, &self.old_prefix)] {
-            let mut keys = self.call.cluster.keys(prefix).library(bucket).due(self.call.due).consistent();
-            while let Some(Listed { key, found }) = keys.try_next().await? {
-                // The names of other barriers can start with this one's.
-                let rest =
-                    Reader::new(key.cbor()).text().ok().and_then(|key| key.strip_prefix(prefix.as_str()));
-                let is_slot = rest.is_some_and(|rest| !rest.as_bytes().contains(&b'/'));
-                if let Some(owner) = found.owner().filter(|_| is_slot) {
-                    sessions.insert(owner);
-                    has_old |= bucket == BARRIERS;
-                }
+    /// The sessions that have slots. A late copy of a put can give a session a second slot.
+    async fn present(&self) -> Result<Set<SessionId>, Error> {
+        let mut sessions = Set::new();
+        let mut keys = self.call.cluster.keys(&self.prefix).library(NAMES).due(self.call.due).consistent();
+        while let Some(slot) = keys.try_next().await? {
+            if let Some(owner) = slot.found.owner() {
+                sessions.insert(owner);
             }
         }
-        Ok((sessions, has_old))
+        Ok(sessions)
     }
 
     fn put(&self, bucket: &'static str, key: &str) -> Put {

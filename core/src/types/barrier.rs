@@ -1,4 +1,4 @@
-//! The keys of a barrier: `NAME/open`, and the slots `NAME/0`, `NAME/1` and so on of the previous release's parties.
+//! The keys of a barrier: `NAME/open`, and the slots `NAME/0`, `NAME/1` and so on that stores may have from 0.1.0.
 
 use super::{Bucket, Key, KeyId};
 use crate::codec::Reader;

@@ -9,7 +9,7 @@ use std::task::{Context, Poll, ready};
 use futures::{Stream, StreamExt, stream};
 
 use super::key::Items;
-use crate::api::call::{Call, Caller, bucket_method, library_method, unexpected};
+use crate::api::call::{Call, Caller, bucket_method, unexpected};
 use crate::api::found::{Found, State};
 use crate::sorted::Gather;
 use crate::types::{Bucket, Error, Key, KeyId};
@@ -50,7 +50,6 @@ impl WatchPrefix {
     }
 
     bucket_method!(bucket);
-    library_method!(bucket);
 
     /// Includes keys that have become vacant in the initial listing, unless they were compacted. A returning watcher
     /// needs [`resume`](Self::resume).
