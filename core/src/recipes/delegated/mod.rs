@@ -3,11 +3,11 @@
 //! These are the rules of the HTTP API. The module is not a stable interface.
 //!
 //! A claim is a session and a latch. If the client [names](RequestName) its request, any node can derive that latch, so
-//! acquiring and releasing take one round each. `compat` has what only clients of earlier releases need.
+//! acquiring and releasing take one round each. `unnamed` has what the other requests need.
 
-mod compat;
 mod eviction;
 mod reuse;
+mod unnamed;
 
 use std::future::{pending, poll_fn};
 use std::pin::pin;
@@ -26,9 +26,9 @@ use crate::api::{Cluster, Session, recent_info};
 use crate::rules::Rules;
 pub use crate::types::RequestNumber;
 use crate::types::{Effect, Error, Lease, SessionId, SessionInfo, Value};
-use compat::Waiter;
 pub use eviction::evict_session;
 use reuse::Named;
+use unnamed::Waiter;
 
 /// How long a request runs before it watches for its withdrawal and its session's end. Those only cut a wait short: a
 /// put whose lease has ended cannot win.
@@ -176,7 +176,7 @@ impl Request {
         let (call, started) = (within(cluster, self.timeout), cluster.now());
         match self.through.clone() {
             Through::Node => Ok(self.take(&call, Tenure::default()).await?.into()),
-            Through::New { ttl, label } => compat::in_new_session(self, &call, ttl, label).await,
+            Through::New { ttl, label } => unnamed::in_new_session(self, &call, ttl, label).await,
             Through::Given { session, ttl: expected, name } => {
                 let (latch, ttl) = match name {
                     Some(name) => {
@@ -188,7 +188,7 @@ impl Request {
                         }
                         (Some(latch), info.ttl)
                     }
-                    None => (None, compat::renew_first(&self, &call, session, expected).await?),
+                    None => (None, unnamed::renew_first(&self, &call, session, expected).await?),
                 };
                 if expected.is_some_and(|expected| expected != ttl) {
                     return Ok(Answer::OtherTtl(ttl));

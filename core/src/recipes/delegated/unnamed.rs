@@ -1,5 +1,4 @@
-//! What only the HTTP requests of earlier releases need. They have no name, may have no session yet, and leave the
-//! renewals to the node while they wait.
+//! HTTP requests without a name. They may have no session yet, and leave the renewals to the node while they wait.
 //!
 //! The node renews only a session that holds nothing: the client may be frozen, and what it holds must then expire.
 
