@@ -100,8 +100,8 @@ pub use api::{
     Backup, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, CreateBucket, DropBucket, Erase,
     ErasePrefix, EraseReport, Erasure, Expiry, Found, Get, GetOr, IntoKey, IntoValue, Keys, Listed, Messages,
     Monitor, NoTimer, OpenSession, Owner, PrefixEvent, PrefixMap, Put, Received, RegisterKey, Registration,
-    SendMessage, Session, SessionCall, State, StatusCall, Statuses, Swap, Update, UpdateIf, UpgradeCall,
-    Watch, WatchMap, WatchPrefix, Watched, WithQuorum,
+    Releases, SendMessage, Session, SessionCall, State, StatusCall, Statuses, Swap, Update, UpdateIf, Watch,
+    WatchMap, WatchPrefix, Watched, WithQuorum,
 };
 pub use codec::Malformed;
 #[cfg(feature = "broken-rules")]
@@ -114,7 +114,7 @@ pub use types::{
     Ballot, Bootstrap, Bucket, CallId, ClusterId, Counters, Effect, Entry, Epoch, Error, Generation, Grant,
     Incarnation, Key, KeyId, KeyVersion, Lease, Loss, NextRoster, NodeId, Opening, Register, RequestId,
     Roster, Round, SavedKey, Seat, SeatRelease, SeatState, SeatStatus, Seated, Seats, SessionId, SessionInfo,
-    SessionState, Stamp, Status, StoreId, SwapId, Upgrade, Usage, Value, quorum,
+    SessionState, Stamp, Status, StoreId, SwapId, Usage, Value, quorum,
 };
 #[doc(hidden)]
 pub use types::{Comparison, Finding, Health, Manager, Severity};

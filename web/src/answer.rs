@@ -8,8 +8,8 @@ use std::time::Duration;
 use paxoskv_core::codec::{Head, Writer};
 use paxoskv_core::recipes::LockStatus;
 use paxoskv_core::{
-    BucketKind, Chosen, Error, Expiry, Found, Generation, Key, Listed, Loss, NodeId, PrefixEvent,
-    SeatRelease, SeatState, SeatStatus, SessionId, State, Status, Upgrade, Usage, Value,
+    BucketKind, Chosen, Error, Expiry, Found, Generation, Key, Listed, Loss, PrefixEvent, SeatRelease,
+    SeatState, SeatStatus, SessionId, State, Status, Usage, Value,
 };
 use wasm_bindgen::JsValue;
 
@@ -96,7 +96,6 @@ plain! {
     Raw<'_>: |raw, w| w.raw(raw.0);
     Value: |value, w| w.raw(value.cbor());
     Generation: |generation, w| w.uint(generation.0);
-    NodeId: |id, w| w.text(&id.to_string());
     SessionId: |id, w| w.text(&id.to_string());
     BucketKind: |kind, w| w.text(if *kind == BucketKind::Plain { "plain" } else { "droppable" });
     Loss: |loss, w| w.text(if *loss == Loss::Ended { "ended" } else { "suspended" });
@@ -219,16 +218,9 @@ impl Plain for SeatState {
 
 impl Plain for SeatRelease {
     fn write(&self, w: &mut Writer) {
-        let Self { seat, state, version, is_upgraded, .. } = self;
+        let Self { seat, state, version, .. } = self;
         let seat = u32::from(seat.get());
-        object(w, &[("seat", &seat), ("state", state), ("version", version), ("upgraded", is_upgraded)]);
-    }
-}
-
-impl Plain for Upgrade {
-    fn write(&self, w: &mut Writer) {
-        let Self { is_finished, seats, old_clients, .. } = self;
-        object(w, &[("finished", is_finished), ("seats", seats), ("oldClients", old_clients)]);
+        object(w, &[("seat", &seat), ("state", state), ("version", version)]);
     }
 }
 

@@ -136,10 +136,9 @@ impl Node {
         Call::new(if needs_spares { change } else { change.without_spares() })
     }
 
-    /// Resolves to the state of the upgrade, which it first finishes if `finishes` is set.
-    pub fn upgrade(&self, finishes: bool, timeout: f64) -> Call {
-        let call = if finishes { self.cluster.finish_upgrade() } else { self.cluster.upgrade() };
-        Call::new(call.timeout(duration(timeout)))
+    /// Resolves to the release of each seat and spare.
+    pub fn releases(&self, timeout: f64) -> Call {
+        Call::new(self.cluster.releases().timeout(duration(timeout)))
     }
 }
 

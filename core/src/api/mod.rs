@@ -51,9 +51,9 @@ use crate::settings::Settings;
 use crate::types::{Bucket, Counters, Error, RequestId, SessionId};
 
 pub use admin::backup::Backup;
+pub use admin::releases::Releases;
 pub use admin::roster::ChangeSeats;
 pub use admin::status::{StatusCall, Statuses};
-pub use admin::upgrade::UpgradeCall;
 #[cfg(feature = "admission")]
 pub use admission::PendingWrite;
 use ambiguous_keys::KeyWarnings;

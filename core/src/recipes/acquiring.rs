@@ -7,33 +7,30 @@
 //! | Permanent | A marker: the lock's [gate](super::marked) stands in for its key |
 
 use std::pin::pin;
+use std::sync::PoisonError;
 
 use futures::future::{Either, select};
 
-use super::holding::{Holding, Try};
+use super::holding::{Holding, Opened, Try};
 use super::line::Counter;
+use super::marked;
 use super::request::{MaxHolders, Request};
-use super::taking::{Otherwise, take};
-use super::{gate, marked};
+use super::stealing::Thief;
+use super::taking::{Otherwise, steal, take};
 use crate::types::{Bucket, Error, Key, KeyId, LOCKS, Value};
 use crate::wire::Turn;
-use crate::wire::versions::HAS_LINES;
 
 impl Request<'_> {
     /// Returns `None` if the lock is not available, and the request does not wait.
     pub(super) async fn acquire(&self) -> Result<Option<Holding>, Error> {
-        let needs_line = self.needs_line().await?;
         // The key that the request queues for, and what is added to its tokens once that is the gate.
         let (mut id, mut first_token) = (KeyId::new(Bucket::system(LOCKS), Key::new(self.name)?), None);
         loop {
-            let tried = match first_token {
-                _ if needs_line => self.put_counter(&id).await?,
-                Some(first_token) => gate::acquire(self, first_token).await?,
-                None if self.max_holders == MaxHolders::Unlimited => gate::put_marker(self).await?,
-                None => {
-                    let put = self.call.cluster.put(id.to_key(), self.holder.clone()).library(LOCKS);
-                    take(self.call, self.tenure, id.to_key(), put, self.otherwise).await?
-                }
+            let tried = if first_token.is_none() && self.max_holders == MaxHolders::EXCLUSIVE {
+                let put = self.call.cluster.put(id.to_key(), self.holder.clone()).library(LOCKS);
+                take(self.call, self.tenure, id.to_key(), put, self.otherwise).await?
+            } else {
+                Box::pin(self.find_counter(&id)).await?
             };
             let tried = match tried {
                 Try::Taken(marker, _) if marker.entry().is_permanent() && first_token.is_none() => {
@@ -61,37 +58,42 @@ impl Request<'_> {
         }
     }
 
-    /// Whether the request has to create the counter if there is none.
-    async fn needs_line(&self) -> Result<bool, Error> {
-        if self.max_holders == MaxHolders::EXCLUSIVE {
-            return Ok(false);
+    /// Creates the counter in the lock's own key or its gate, unless it exists. A thief gets here only at a gate.
+    async fn find_counter(&self, id: &KeyId) -> Result<Try, Error> {
+        self.call.announce_lines().await?;
+        let opened = Opened::default();
+        let put = pin!(self.put_counter(id, &opened));
+        if self.otherwise != Otherwise::Steal {
+            return put.await;
         }
-        let is_enabled = self.call.has_finished_upgrade(HAS_LINES).await?;
-        if !is_enabled && self.max_holders != MaxHolders::Unlimited {
-            let why = "a lock with a limit needs a finished upgrade: upgrade all seats, and then run `paxoskv upgrade \
-                       --finish`, or call finish_upgrade (finishUpgrade in JavaScript)";
-            return Err(Error::Unsupported { why: why.into() });
-        }
-        Ok(is_enabled)
+        let thief = Thief::at_gate(self.call, self.tenure, self.name).await?;
+        steal(LOCKS, self.call, id.to_key(), &opened, put, &thief).await
     }
 
     /// Queues for a key like an exclusive request, but with an entry that belongs to nobody.
-    async fn put_counter(&self, id: &KeyId) -> Result<Try, Error> {
+    async fn put_counter(&self, id: &KeyId, opened: &Opened) -> Result<Try, Error> {
         let (call, session) = (self.call, self.tenure.open(self.call).await?);
         let Some(grant) = session.grant() else { return Ok(Try::Interrupted) };
         let put = async {
             let mut nonce = call.new_nonce().await?;
             loop {
                 let put = call.cluster.put(id.to_key(), Value::yes()).library(LOCKS).due(call.due);
-                let put = if self.otherwise == Otherwise::GiveUp { put } else { put.in_turn(Turn::Last) };
+                let put = match self.otherwise {
+                    Otherwise::Wait => put.in_turn(Turn::Last),
+                    Otherwise::GiveUp => put,
+                    Otherwise::Steal => put.in_turn(Turn::First),
+                };
                 self.tenure.enter(call).await;
+                *opened.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.own_lease());
                 match put.erasable_as(nonce).mutable().await {
                     // An ordinary nonce can perish in the queue.
                     Err(Error::LeaseEnded) => nonce = call.lasting_nonce(),
                     Err(Error::Timeout { .. }) if !call.is_nearly_due() => {}
-                    // A reader of the earlier recipe only passes through the gate.
+                    // A reader only passes through the gate, and then leaves room for all but exclusive requests.
                     Ok(other)
-                        if other.found().entry().is_awaited() && other.found().entry().is_erasable() =>
+                        if self.max_holders != MaxHolders::EXCLUSIVE
+                            && other.found().entry().is_awaited()
+                            && other.found().entry().is_erasable() =>
                     {
                         call.state_after(id.clone(), other.found()).await?;
                     }

@@ -1,6 +1,5 @@
 //! Reads the holders of locks from their keys.
 
-use super::gate::is_waiting_at;
 use super::line::entry::{self, admitted};
 use super::marked::{gate, writer_at_gate};
 use crate::api::Found;
@@ -55,9 +54,9 @@ impl Holders {
     }
 }
 
-/// Whether the entry of a key is a request for a lock that it does not hold.
+/// Whether the entry of a key is a request in a lock's line that does not hold the lock.
 pub(super) async fn is_waiting(call: &Call, id: &KeyId) -> Result<bool, Error> {
-    let Some(name) = id.line_name() else { return is_waiting_at(call, id).await };
+    let Some(name) = id.line_name() else { return Ok(false) };
     let line = entry::list(call, name).await?;
     Ok(entry::holders(&line).iter().all(|holder| holder.key.cbor() != id.key()))
 }

@@ -11,7 +11,6 @@ use super::inbox::Inbox;
 use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Chosen, Claim, Found, Messages, Put, Session};
-use crate::driver::Deadline;
 use crate::types::{Effect, Error, Generation, Grant, Lease, Loss, SessionId, SessionState};
 
 /// A claim that is held through its own session until it is released, dropped or lost.
@@ -59,10 +58,6 @@ impl Holding {
 
     pub(super) fn with_inbox(self, inbox: Inbox) -> Self {
         Self { inbox: Some(inbox), ..self }
-    }
-
-    pub(super) fn with_token(self, token: Generation) -> Self {
-        Self { token, ..self }
     }
 
     /// Returns the fencing token, which increases with each holder.
@@ -138,11 +133,6 @@ impl Holding {
     /// Drops this value without releasing the claim. See [`Session::detach`].
     pub fn detach(self) -> SessionId {
         self.session.detach()
-    }
-
-    /// Releases this within another call's deadline.
-    pub(super) async fn close_until(self, due: Deadline) -> Result<(), Error> {
-        self.session.close_until(due).await
     }
 }
 
@@ -299,11 +289,7 @@ pub(super) async fn try_for(call: &Call, tenure: &Tenure, opened: &Opened, put: 
 }
 
 /// Runs a put, returning `None` if the grant is lost first.
-pub(super) async fn put_unless_lost(
-    session: &Session,
-    grant: Grant,
-    put: Put,
-) -> Result<Option<Chosen>, Error> {
+async fn put_unless_lost(session: &Session, grant: Grant, put: Put) -> Result<Option<Chosen>, Error> {
     let lost = pin!(session.until(move |state| grant.loss(state)));
     match select(put.into_future(), lost).await {
         // Another attempt would use the same session.

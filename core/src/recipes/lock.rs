@@ -154,8 +154,7 @@ impl Lock {
     /// lowest among its own and those of all earlier requests that remain. So no holder's limit is ever exceeded. An
     /// exclusive request has the limit 1, and a [shared](Self::shared) one has none.
     ///
-    /// A limit of 0, or one on a shared request, is an [`Error::InvalidArgument`]. A limit above 1 is
-    /// [`Error::Unsupported`] until the cluster has [finished its upgrade](Cluster::finish_upgrade).
+    /// A limit of 0, or one on a shared request, is an [`Error::InvalidArgument`].
     pub fn limit(mut self, holders: u32) -> Self {
         self.limit = Some(holders);
         self

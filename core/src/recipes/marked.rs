@@ -1,8 +1,9 @@
-//! The keys of a lock that was shared before the upgrade was finished.
+//! The keys of a *marked* lock: one that a release up to 0.1.2 has shared without a line.
 //!
 //! Its own key has a permanent *marker*, which stays because running clients cache it. Its *gate*, the key `[name]`,
-//! stands in for that key, and has the counter for good. Readers of the [earlier recipe](super::gate) hold *places*,
-//! the keys `[name, 0]`, `[name, 1]` and so on.
+//! stands in for that key, and gets the counter for good. Until then it can have a request of such a release. Their
+//! readers hold *places*, the keys `[name, 0]`, `[name, 1]` and so on.
+// See `docs/internals/protocol.md#marked-locks`.
 
 use crate::api::Found;
 use crate::codec::Reader;

@@ -106,24 +106,24 @@ async fn take_in(
         Otherwise::GiveUp => put,
         Otherwise::Steal => {
             let thief = Thief::of_key(call, tenure, KeyId::of(&Bucket::system(bucket), &key)).await?;
-            return steal(bucket, call, tenure, key, put, &thief).await;
+            let opened = Opened::default();
+            let taken = pin!(wait_for(call, tenure, &opened, put.in_turn(Turn::First)));
+            return steal(bucket, call, key, &opened, taken, &thief).await;
         }
     };
     wait_for(call, tenure, &Opened::default(), put).await
 }
 
-/// Queues `put` first, and evicts the entries of `key` until it wins.
+/// Evicts the entries of `key` until `taken`, a put that queues first, has returned. That sets `opened` as it is sent.
 pub(super) async fn steal(
     bucket: &'static str,
     call: &Call,
-    tenure: &Tenure,
     key: Key,
-    put: Put,
+    opened: &Opened,
+    mut taken: Pin<&mut (dyn Future<Output = Result<Try, Error>> + Send)>,
     thief: &Thief<'_>,
 ) -> Result<Try, Error> {
-    let opened = Opened::default();
     let own = || opened.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut taken = pin!(wait_for(call, tenure, &opened, put.in_turn(Turn::First)));
     let mut states = call.cluster.watch(key).library(bucket);
     loop {
         // The watch starts once the put has been sent. It is polled after the put, so that wait needs no waker.
@@ -133,7 +133,9 @@ pub(super) async fn steal(
             Either::Right((state, _)) => state.ok_or(Error::Closed)??,
         };
         let is_own = |found: &Found| own().as_ref().is_some_and(|own| found.leases().contains(own));
-        let Some(rival) = state.found.filter(|found| !is_own(found)) else { continue };
+        let Some(rival) = state.found.filter(|found| found.owner().is_some() && !is_own(found)) else {
+            continue;
+        };
         match select(taken.as_mut(), pin!(thief.evict_rival(call, &rival))).await {
             // The put can win before the eviction's last step.
             Either::Left((Ok(taken), eviction)) => return eviction.await.map(|()| taken),

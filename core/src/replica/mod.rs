@@ -64,8 +64,7 @@ use crate::rules::Rules;
 use crate::storage::Loaded;
 use crate::timer::{Moment, earlier};
 use crate::transport::{LinkId, Transport};
-use crate::types::{Counters, Epoch, Error, KeyId, Lease, Manager, Round, Seat, StoreId};
-use crate::wire::PROTOCOL;
+use crate::types::{Counters, Epoch, Error, Lease, Manager, Round, Seat, StoreId};
 
 use client::status::Published;
 use client::{Remote, Requests, Watches};
@@ -166,8 +165,6 @@ impl Replica {
         let mut membership = Membership::new(cluster, cluster_size);
         let floor =
             membership.restore(rules, rosters::decisions(registers.records(), Epoch(0)), store.voted_in())?;
-        membership.is_upgrade_finished =
-            registers.records().learned_once(&KeyId::of_upgrade(PROTOCOL)).is_some();
         registers.table.records.resize(membership.seats());
         registers.table.raise_floor(rules, floor);
         let cx = Context {

@@ -1,8 +1,6 @@
 //! The rules of bootstrap, reconfiguration, compaction, backups and upgrades.
 
 super::group::group! { $ epochs:
-    /// Once an upgrade is finished, seats of the previous release are refused, and that cannot open the stores.
-    upgrades_are_final: UpgradesAreFinal,
     /// A seat replies only to queries of its own epoch.
     epochs_match: EpochsMatch,
     /// Replies to the queries of an epoch are ignored in the next one.

@@ -152,7 +152,7 @@ super::group::group! { $ leases:
     unknown_sessions_are_gone: UnknownSessionsAreGone,
     /// No claim is attached to a session that has been suspended. An old proposal to end it could win at any time.
     claims_avoid_late_ends: ClaimsAvoidLateEnds,
-    /// Releasing a shared request at the gate ends the request. If only the gate ended, it would still take a place.
+    /// Releasing a reader in a lock's gate ends its request. If only the gate ended, it would still take a place.
     releases_end_whole_claims: ReleasesEndWholeClaims,
     /// A thief ends only the request of a client that was not a holder. Its session may hold other claims.
     thieves_spare_waiters: ThievesSpareWaiters,

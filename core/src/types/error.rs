@@ -125,7 +125,7 @@ pub enum Error {
         "this key is write-once: only a key that was put as mutable can change; create such keys with `set`"
     )]
     WriteOnce,
-    /// The call needs a feature that some seat does not support yet. Finish the upgrade of the cluster.
+    /// The cluster cannot perform this call. The message says what to do instead.
     #[error("{why}")]
     Unsupported {
         /// The error message.

@@ -43,7 +43,7 @@ pub struct LockStatus {
     pub mode: LockMode,
     /// The number of requests that wait for the lock, if the seats store them.
     ///
-    /// They do so while a lock has shared or counting requests, and for a while afterwards. Otherwise, and until the
-    /// cluster's upgrade is finished, each waiter is known to only one seat, and this is `None`.
+    /// They do so while a lock has shared or counting requests, and for a while afterwards. Otherwise each waiter
+    /// is known to only one seat, and this is `None`.
     pub waiters: Option<u32>,
 }

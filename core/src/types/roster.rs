@@ -40,7 +40,7 @@ wire_struct!(Bootstrap { cluster, cluster_size, seats });
 /// The value of the register `$founding`.
 pub(crate) struct Founding {
     pub(crate) bootstrap: Bootstrap,
-    /// The protocol version whose upgrade is finished from the start. `None` if some of the first seats are older.
+    /// The protocol version of the upgrade key that the cluster starts with. Stored bootstraps may have none.
     pub(crate) finished: Option<u32>,
 }
 
@@ -51,7 +51,7 @@ impl Founding {
 }
 
 impl Wire for Founding {
-    /// Omits a missing version, so that the previous release can read the value.
+    /// Omits a missing version, so that a stored value keeps its bytes.
     fn write(&self, w: &mut Writer) {
         let Bootstrap { cluster, cluster_size, seats } = &self.bootstrap;
         w.array(3 + usize::from(self.finished.is_some()));

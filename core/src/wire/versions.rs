@@ -15,7 +15,8 @@ pub(crate) const HAS_CONFLICTS: u32 = 11;
 /// The first protocol version with `Message::AskTimers`.
 pub(crate) const HAS_TIMERS: u32 = 11;
 
-/// The first protocol version in which a shared or counting lock is a line of tickets, once the upgrade is finished.
+/// The first protocol version in which a shared or counting lock is a line of tickets. Clients of 0.1.2 use lines
+/// only if the upgrade key has exactly this number.
 pub(crate) const HAS_LINES: u32 = 11;
 
 /// The reason for refusing a peer that shares no protocol version with this node. Both sides may log it.

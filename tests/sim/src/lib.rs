@@ -8,7 +8,6 @@
 //! | [`replay`] | simulated runs, checked against that model |
 
 pub mod model;
-mod previous;
 pub mod replay;
 pub mod sim;
 pub mod spec;

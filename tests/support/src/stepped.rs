@@ -29,8 +29,6 @@ pub struct World {
     pub size: Option<u8>,
     /// How nodes are made, if not as all are.
     pub make: Option<fn(Setup, Loaded) -> Replica>,
-    /// Whether seats greet like the previous release until the bootstrap, which leaves the upgrade unfinished.
-    pub has_older_founders: bool,
     /// The quotas with which nodes start.
     pub quotas: BTreeMap<u8, u64>,
     /// The addresses that nodes announce.
@@ -277,13 +275,6 @@ impl World {
         }
         if messages.len() > 1 {
             self.packed = self.packed.max(frame.len());
-        }
-        for message in messages.iter_mut().filter(|_| self.has_older_founders) {
-            if let Message::Hello { hello } = message
-                && hello.cluster_id.is_none()
-            {
-                hello.newest = paxoskv_core::wire::OLDEST_PROTOCOL;
-            }
         }
         if let Some(arrives) = self.arrives {
             messages.retain(|message| arrives(from, to, message));

@@ -3,6 +3,6 @@
 pub(super) mod backup;
 mod findings;
 mod instance;
+pub(super) mod releases;
 pub(super) mod roster;
 pub(super) mod status;
-pub(super) mod upgrade;

@@ -11,9 +11,9 @@ use crate::replica::runtime::{Event, Origin, Output, Sender, Slot};
 use crate::transport::LinkId;
 use crate::types::{
     Bootstrap, Entry, Error, Founding, Generation, KeyId, Lease, Register, Retired, RetiringRoster, Seat,
-    SessionId, UPGRADES,
+    SessionId,
 };
-use crate::wire::{Beat, Claim, Hello, Message, Op, PROTOCOL};
+use crate::wire::{Beat, Claim, Hello, Message, Op};
 
 impl Replica {
     pub(super) fn handle_event(&mut self, mut event: Event) {
@@ -110,11 +110,6 @@ impl Replica {
         } else if let Some(session) = system_id.and_then(Lease::of_end).and_then(|lease| lease.session()) {
             self.store.ttl_timers.remove(session);
         }
-        if system_id.is_some_and(|id| id.is_in(UPGRADES)) {
-            self.membership.is_upgrade_finished =
-                records.learned_once(&KeyId::of_upgrade(PROTOCOL)).is_some();
-            self.peers.review(cx, &self.membership);
-        }
         let Some(id) = id.filter(|id| self.catch_up.is_busy() || Bootstrap::decides_seats(id)) else {
             return;
         };
@@ -146,7 +141,7 @@ impl Replica {
         }
     }
 
-    /// Records that a new cluster has no upgrade to finish, in the batch that has its bootstrap.
+    /// Derives the upgrade key of a new cluster, in the batch that has its bootstrap.
     fn derive_upgrade(&mut self, bootstrap: &Entry) {
         if let Some(protocol) = Founding::from_value(&bootstrap.value).and_then(|founding| founding.finished)
         {

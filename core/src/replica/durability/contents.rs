@@ -21,7 +21,7 @@ use crate::types::{
     LONGEST_EXTENSION, Lease, NextRoster, NodeId, RequestId, Roster, SavedKey, Seat, Seated, Span, Stamp,
     StoreId, Value, is_page, page_on,
 };
-use crate::wire::PROTOCOL;
+use crate::wire::versions::HAS_LINES;
 
 /// The contents of one store, or the merged contents of several stores of one cluster.
 ///
@@ -288,7 +288,7 @@ pub(super) fn new_store_holding(
     };
     let first = learned(Bootstrap::register(), Generation(0), Value::from_wire(&bootstrap), 1);
     let entry = Some(Entry::of_upgrade());
-    let upgrade = row(SavedKey { id: KeyId::of_upgrade(PROTOCOL), generation: Generation(0), entry }, 2);
+    let upgrade = row(SavedKey { id: KeyId::of_upgrade(HAS_LINES), generation: Generation(0), entry }, 2);
     let (mut change, mut keys) = (2, keys.into_iter().fuse());
     // The token of a shared lock is the generation of its key, plus one, plus the generation of its gate.
     let (mut newest, mut newest_gate) = (0_u64, 0_u64);

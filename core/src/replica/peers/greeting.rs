@@ -13,7 +13,7 @@ use crate::replica::time::constants::greeting::{
 };
 use crate::settings::Settings;
 use crate::transport::{CloseReason, LinkId};
-use crate::types::{Epoch, Error, Manager, Release, StoreId};
+use crate::types::{Epoch, Error, Manager, StoreId};
 use crate::wire::versions::versions_differ;
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
 
@@ -118,13 +118,6 @@ impl Peers {
     fn check_claim(&self, cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), Refusal> {
         let Some(claim) = &hello.claim else { return Ok(()) };
         let Claim { seat, store, .. } = *claim;
-        if hello.newest < PROTOCOL && membership.is_upgrade_finished && cx.rules.upgrades_are_final() {
-            let needed = Release::OWN;
-            return Err(format!(
-                "the cluster has finished its upgrade and cannot go back: start {seat} with release {needed} or later"
-            )
-            .into());
-        }
         if cx.me.seat.is_some() && !membership.is_member(&cx.me) {
             // A node that waits for its seat learns the rosters in order, so its own may still be out of date.
             return Ok(());

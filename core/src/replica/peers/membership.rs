@@ -52,8 +52,6 @@ pub(crate) struct Membership {
     voted_in: Epoch,
     durability: Durability,
     pub(crate) overlap: Option<Overlap>,
-    /// Whether this store has learned that every seat must speak this release's protocol version.
-    pub(crate) is_upgrade_finished: bool,
 }
 
 impl Membership {
@@ -68,7 +66,6 @@ impl Membership {
             voted_in: Epoch(0),
             durability: Durability::Durable,
             overlap: None,
-            is_upgrade_finished: false,
         }
     }
 

@@ -40,7 +40,8 @@ use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Entry, Epoch, Founding, Register, Seat, Seated, Value};
-use crate::wire::{Hello, Message, PROTOCOL};
+use crate::wire::versions::HAS_LINES;
+use crate::wire::{Hello, Message};
 
 /// Decides when to propose the bootstrap.
 #[derive(Clone, Default)]
@@ -153,19 +154,17 @@ pub(crate) fn helps_finish(
 /// A bootstrap of this store and the connected ones, if they form a quorum.
 fn present(me: &Identity, membership: &Membership, peers: &Peers) -> Option<Founding> {
     let (claim, cluster) = (me.claim()?, membership.name().cloned()?);
-    let (mut seats, mut has_older_seat) = (Map::from([(claim.seat, claim.store)]), false);
+    let mut seats = Map::from([(claim.seat, claim.store)]);
     for (seat, link) in peers.electorate().claimants() {
         let peer =
             peers.hello(*link).filter(|hello| hello.cluster_id.is_none() && hello.cluster_size.is_some());
         if let Some(theirs) = peer.and_then(|hello| hello.claim) {
             seats.insert(*seat, theirs.store);
-            has_older_seat |= !peers.speaks(*link, PROTOCOL);
         }
     }
     let seats: Vec<Seated> = seats.into_iter().map(|(seat, store)| Seated { seat, store }).gather();
     let cluster_size = u32::from(membership.seats());
-    let (bootstrap, finished) =
-        (Bootstrap { cluster, cluster_size, seats }, (!has_older_seat).then_some(PROTOCOL));
+    let (bootstrap, finished) = (Bootstrap { cluster, cluster_size, seats }, Some(HAS_LINES));
     (bootstrap.seats.len() >= membership.roster().quorum()).then_some(Founding { bootstrap, finished })
 }
 

@@ -51,9 +51,9 @@ fn requests_of_one_node_are_granted_in_the_order_of_their_calls() {
 }
 
 #[test]
-fn the_order_holds_before_the_upgrade_is_finished() {
-    Site::before_finishing(a_shared_request_is_not_overtaken_by_a_later_exclusive_one);
-    Site::before_finishing(requests_of_one_node_are_granted_in_the_order_of_their_calls);
+fn the_order_holds_at_a_marked_lock() {
+    Site::with_markers(a_shared_request_is_not_overtaken_by_a_later_exclusive_one);
+    Site::with_markers(requests_of_one_node_are_granted_in_the_order_of_their_calls);
 }
 
 #[test]

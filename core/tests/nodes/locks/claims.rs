@@ -118,11 +118,6 @@ fn a_custom_recipe_cannot_hold_a_recovered_session() {
 }
 
 #[test]
-fn releasing_a_shared_request_at_the_gate_admits_no_writer_beside_it() {
-    Site::before_finishing(releasing_an_arriving_reader_admits_no_writer_beside_it);
-}
-
-#[test]
 fn releasing_an_arriving_reader_admits_no_writer_beside_it() {
     for delay in (0..240).step_by(12) {
         let mut site = Site::new();
@@ -263,7 +258,7 @@ fn a_frozen_waiter_loses_what_it_holds_after_its_ttl() {
 fn a_client_waits_beyond_its_ttl_if_it_holds_nothing_or_renews() {
     for holds in [false, true] {
         let mut site = Site::new();
-        // Behind a shared holder, each request occupies its lock's gate.
+        // Behind a shared holder, each request has an entry in its lock's line.
         let held = ["b", "c"].map(|name| site.run(site.at(2).lock(name).shared()).unwrap());
         let session = site.open(SHORT);
         let _renewing = holds.then(|| {
@@ -294,7 +289,7 @@ fn a_session_of_another_cluster_never_becomes_renewable() {
 fn each_rule_of_claims_is_needed() {
     let needs: [(Rule, fn()); 9] = [
         (Rule::ClaimsAvoidLateEnds, a_late_end_of_a_recovered_session_makes_no_second_holder),
-        (Rule::ReleasesEndWholeClaims, releasing_a_shared_request_at_the_gate_admits_no_writer_beside_it),
+        (Rule::ReleasesEndWholeClaims, super::marked::releasing_a_reader_in_the_gate_ends_its_request),
         (Rule::ReleasesKeepOtherClaims, releasing_the_lock_that_opened_a_session_keeps_its_other_locks),
         (Rule::FurtherClaimsRenew, a_delayed_release_does_not_end_a_lock_that_its_session_has_taken_since),
         (Rule::ScansAskAQuorum, a_seat_that_has_missed_a_lock_does_not_end_its_session),

@@ -91,7 +91,7 @@ fn a_restore_without_a_clock_continues_above_the_tickets() {
     let _held = world.run(seats[1].lock("a").shared()).unwrap();
     let keys: Vec<SavedKey> = world.run(seats[0].backup().try_collect()).unwrap();
     assert!(keys.iter().any(|key| key.generation > last.next()), "{keys:?}");
-    assert!(keys.iter().all(|key| key.entry.is_none()), "the previous release must be able to restore it");
+    assert!(keys.iter().all(|key| key.entry.is_none()), "a backup has no counters");
 
     let (mut world, mut store) = (World::new(), MemoryStorage::new());
     let (puts, disk) = (new_store_at("test", [9; 32], Duration::ZERO, keys).collect(), store.clone());

@@ -46,16 +46,6 @@ fn does_not_guess_the_waiters_of_an_exclusive_lock() {
 }
 
 #[test]
-fn shows_only_modes_until_the_upgrade_is_finished() {
-    let mut site = Site::unfinished();
-    let reader = site.run(site.at(1).lock("store").shared()).unwrap();
-    assert_eq!(statuses(&mut site), [(Shared, None)]);
-    drop(reader);
-    let _writer = site.run(site.at(2).lock("store")).unwrap();
-    assert_eq!(statuses(&mut site), [(Exclusive, None)]);
-}
-
-#[test]
 fn other_keys_have_no_lock_status() {
     let mut site = Site::new();
     site.run(site.at(1).put("key", &1)).unwrap();

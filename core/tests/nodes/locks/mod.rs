@@ -11,6 +11,8 @@ mod leftovers;
 mod lines;
 mod listings;
 mod long_lines;
+mod marked;
+mod old_client;
 mod remote;
 mod rosters;
 mod round_trips;
@@ -178,7 +180,7 @@ fn lost_suspicion_queries_delay_failover_by_one_check() {
 
 #[test]
 fn the_holder_gives_up_first_whatever_the_nodes_settings_are() {
-    // The defaults of protocol version 7, short timeouts, and a grace that outlasts the links.
+    // Long and short timeouts, and a grace that outlasts the links.
     let choices = [timeouts(3_000, 1_000, 500), timeouts(800, 200, 100), timeouts(1_000, 5_000, 4_900)];
     for case in (0..81).step_by(5) {
         let mut site = Site::with(|_| {}, |host| choices[case / 3_usize.pow((host - 1).into()) % 3].clone());

@@ -10,7 +10,7 @@ use paxoskv_core::memory::{MemoryStorage, MemoryTransport, Network};
 use paxoskv_core::recipes::LockGuard;
 use paxoskv_core::storage::Batch;
 use paxoskv_core::transport::{Event, Joined, NoTransport};
-use paxoskv_core::wire::{Message, OLDEST_PROTOCOL, read_frame, write_frame};
+use paxoskv_core::wire::{Message, read_frame, write_frame};
 use paxoskv_core::{Builder, Cluster, Error, Settings, Storage, Timer, Value};
 
 use paxoskv_support::virtual_time::{Begun, SlowStorage, VirtualTimer, World};
@@ -24,7 +24,7 @@ pub(super) const OTHER_OBSERVER: u8 = 5;
 const STEP: Duration = Duration::from_millis(2);
 
 thread_local! {
-    static IS_UNFINISHED: Cell<bool> = const { Cell::new(false) };
+    static HAS_MARKERS: Cell<bool> = const { Cell::new(false) };
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,46 +56,38 @@ impl Contest {
     }
 }
 
-/// From now on, exactly these hosts greet like the previous release.
-pub(super) fn pose_as_older(network: &Network, hosts: &'static [u8]) {
-    network.intercept(move |from, _, event| {
-        if let Event::Frame { bytes, .. } = event
-            && hosts.iter().any(|host| host.to_string() == from)
-        {
-            let mut messages = read_frame(bytes).unwrap();
-            for message in &mut messages {
-                match message {
-                    Message::Hello { hello } => hello.newest = OLDEST_PROTOCOL,
-                    Message::Limits { limits } => drop(limits.settings.pop()),
-                    _ => {}
-                }
-            }
-            *bytes = write_frame(&messages);
-        }
-        Duration::ZERO
-    });
-}
-
 impl Site {
     pub(super) fn new() -> Self {
-        if IS_UNFINISHED.get() { Self::unfinished() } else { Self::with(|_| {}, |_| Settings::default()) }
+        if !HAS_MARKERS.get() {
+            return Self::with(|_| {}, |_| Settings::default());
+        }
+        let mut site = Self::without_upgrade_key();
+        for name in ["a", "report"] {
+            let old = site.old_client(name);
+            site.run(async move { old.mark().await }).unwrap();
+        }
+        site
     }
 
-    /// Runs a test whose new sites are [unfinished](Self::unfinished).
-    pub(super) fn before_finishing(test: fn()) {
-        IS_UNFINISHED.set(true);
+    /// Runs a test in whose new sites the locks `a` and `report` have markers.
+    pub(super) fn with_markers(test: fn()) {
+        HAS_MARKERS.set(true);
         let result = std::panic::catch_unwind(test);
-        IS_UNFINISHED.set(false);
+        HAS_MARKERS.set(false);
         result.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     }
 
-    /// A cluster of the previous release, whose nodes have all been upgraded.
-    pub(super) fn unfinished() -> Self {
-        let mut site = Self::with(|network| pose_as_older(network, &[1, 2, 3]), |_| Settings::default());
-        pose_as_older(&site.network, &[]);
+    /// A cluster that 0.1.0 has created, and whose upgrade nobody has finished.
+    pub(super) fn without_upgrade_key() -> Self {
+        let mut site = Self::with(|_| {}, |_| Settings::default());
+        // The record that goes must not have the last change number.
+        site.run(site.at(1).put("later", &1)).unwrap();
+        site.pass(100);
         (1..=OTHER_OBSERVER).for_each(|host| site.stop(host, Stop::Leave));
+        (1..=3).for_each(|seat| site.remove_key(seat, b"\x82\x68$upgrade\x41\x0b".to_vec()));
         (1..=OTHER_OBSERVER).for_each(|host| site.start(host, Settings::default()));
         site.pass(1_000);
+        assert!(!site.has_upgrade_key());
         site
     }
 
@@ -121,7 +113,11 @@ impl Site {
 
     /// Removes a named record from the store of a seat that is down.
     pub(super) fn remove_record(&mut self, seat: u8, name: &str) {
-        let (mut store, key) = (self.stores[&seat].clone(), Value::new(name).unwrap().cbor().to_vec());
+        self.remove_key(seat, Value::new(name).unwrap().cbor().to_vec());
+    }
+
+    fn remove_key(&mut self, seat: u8, key: Vec<u8>) {
+        let mut store = self.stores[&seat].clone();
         self.run(async move {
             let opening = store.open().await.unwrap().opening;
             store.apply(Batch { opening, puts: Vec::new(), removes: vec![key] }).await.unwrap();

@@ -47,16 +47,16 @@ async fn request_or(
     Ok(true)
 }
 
-fn remote_session(site: &mut Site) -> SessionId {
+pub(super) fn remote_session(site: &mut Site) -> SessionId {
     let label = BTreeMap::from([("http", "session")]);
     site.run(site.at(2).open_session().ttl(LONG).label(&label)).unwrap().detach()
 }
 
-fn is_alive(site: &mut Site, session: SessionId) -> bool {
+pub(super) fn is_alive(site: &mut Site, session: SessionId) -> bool {
     site.run(site.at(3).put(&session.to_string(), &1).bound_to_peer(session)).is_ok()
 }
 
-/// The waiter is at the gate, or overtakes the thief because the seats do not hear of each other's queues.
+/// The waiter is in the line, or overtakes the thief because the seats do not hear of each other's queues.
 #[test]
 fn a_thief_ends_the_holders_session_but_not_a_waiters() {
     use Kind::{Leadership, Lock, SharedLock};
@@ -189,8 +189,8 @@ fn refuses_a_remote_session_that_steals_from_itself() {
 }
 
 #[test]
-fn thieves_work_alike_before_the_upgrade_is_finished() {
-    Site::before_finishing(|| {
+fn thieves_work_alike_at_a_marked_lock() {
+    Site::with_markers(|| {
         a_thief_ends_the_holders_session_but_not_a_waiters();
         a_waiter_without_a_ttl_queues_again();
         a_remote_waiter_keeps_its_session_and_is_not_granted_the_stolen_lock();
@@ -203,15 +203,12 @@ fn thieves_work_alike_before_the_upgrade_is_finished() {
 
 #[test]
 fn each_rule_of_stealing_is_needed() {
-    let needs: [(Rule, fn()); 3] = [
+    let needs: [(Rule, fn()); 2] = [
         (Rule::ThievesSpareWaiters, a_thief_ends_the_holders_session_but_not_a_waiters),
-        (Rule::RemoteHoldersLearnOfTheft, || {
-            Site::before_finishing(a_remote_waiter_keeps_its_session_and_is_not_granted_the_stolen_lock)
-        }),
         (
             Rule::RemoteHoldersLearnOfTheft,
             a_remote_client_that_is_granted_the_lock_during_a_steal_cannot_renew,
         ),
     ];
-    assert_eq!(needs.map(|(rule, test)| Rules::without(rule).fail(test)), [true; 3]);
+    assert_eq!(needs.map(|(rule, test)| Rules::without(rule).fail(test)), [true; 2]);
 }

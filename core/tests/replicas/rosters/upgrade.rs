@@ -1,17 +1,10 @@
 //! Peers of older protocol versions, and stores of older record formats. `node/tests` and
 //! `tests/e2e/cluster/released` open real stores.
 
-use paxoskv_core::KeyId;
-use paxoskv_core::wire::{Message, Op, Outcome, read_frame, write_frame};
+use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 
 use crate::rules::{greet, needs, sent_by};
 use paxoskv_support::stepped::{World, key, put};
-
-/// Starts a cluster that the previous release has created.
-fn unfinished(mut world: World) -> World {
-    world.has_older_founders = true;
-    world.begin()
-}
 
 #[test]
 fn a_store_of_the_first_formats_keeps_voting() {
@@ -46,43 +39,15 @@ fn an_older_store_keeps_its_format_while_no_seat_accepts_it() {
 #[test]
 fn an_older_store_gets_the_current_format_with_its_first_change() {
     needs!(FormatFollowsChanges, |world| {
-        let mut world = unfinished(world);
+        let mut world = world.begin();
         for seat in [1, 2, 3] {
-            world.set_format(seat, 4);
+            world.set_format(seat, 4 + seat);
             world.start(seat);
         }
         world.link_all(&[1, 2, 3]);
         assert_eq!(world.put_number(1, "key", 1), Some((1, true)));
-        [1, 2, 3].map(|seat| world.format(seat)) == [7; 3]
-    });
-}
-
-/// The previous release reads format 7. A seat that has only voted for the end of the upgrade must not go back either.
-#[test]
-fn only_the_end_of_the_upgrade_locks_out_the_previous_release() {
-    needs!(UpgradesAreFinal, |world| {
-        let mut world = unfinished(world);
-        (1..=3).for_each(|seat| world.start(seat));
-        world.link_all(&[1, 2, 3]);
-        assert_eq!(world.put_number(1, "key", 1), Some((1, true)));
-        assert_eq!([1, 2, 3].map(|seat| world.format(seat)), [7; 3]);
-        world.arrives = Some(|_, _, message| !matches!(message, Message::Decided { .. }));
-        let id = id_of(b"\x82\x68$upgrade\x41\x0b");
-        world.call(1, put(&id, "yes", Vec::new()), None);
         [1, 2, 3].map(|seat| world.format(seat)) == [8; 3]
     });
-}
-
-/// Decodes a key that no call can name.
-fn id_of(cbor: &[u8]) -> KeyId {
-    let frame = write_frame(&[Message::Waiting { id: key(""), oldest: None }]);
-    let placeholder = b"\x82\x60\x41\x60";
-    let at = frame.windows(placeholder.len()).position(|bytes| bytes == placeholder).unwrap();
-    let frame = [&frame[..at], cbor, &frame[at + placeholder.len()..]].concat();
-    let Some(Message::Waiting { id, .. }) = read_frame(&frame).unwrap().pop() else {
-        panic!("another message")
-    };
-    id
 }
 
 #[test]

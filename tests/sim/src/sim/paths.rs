@@ -4,17 +4,16 @@
 use std::ops::BitOrAssign;
 
 use paxoskv_core::paxos::AcceptorState;
-use paxoskv_core::wire::{Message, Op, Outcome, PROTOCOL, Undecided};
-use paxoskv_core::{Error, Generation, Lease};
+use paxoskv_core::wire::{Message, Op, Outcome, Undecided};
+use paxoskv_core::{Entry, Error, Generation, Lease};
 
 use super::disk::is_session;
-use crate::previous::is_combined;
 
 /// The boot number of the leases that stand for receipts.
 const RECEIPT_BOOT: u64 = u64::MAX;
 
 /// The rare paths, in words.
-pub const PATHS: [&str; 45] = [
+pub const PATHS: [&str; 39] = [
     "a seat is sealed while a put is under way",
     "a store votes under a new roster",
     "a store that was taken out hears that nobody needs it",
@@ -31,7 +30,6 @@ pub const PATHS: [&str; 45] = [
     "a backup pauses the seats",
     "a seat is bound, so that names can be forgotten",
     "names are forgotten while a lock passes on",
-    "a node is of the release before",
     "a store has taken over while another one joins",
     "the end of a lease is handed over undecided",
     "a message is about a generation below the floor",
@@ -41,7 +39,6 @@ pub const PATHS: [&str; 45] = [
     "a key below the floor is swapped",
     "a TTL session expires",
     "a conditional erase is chosen",
-    "a set or update reaches a seat during an upgrade",
     "a seat hedges a put",
     "a seat hedges a swap",
     "an observer hedges a put",
@@ -53,14 +50,14 @@ pub const PATHS: [&str; 45] = [
     "a turn on a busy key is reserved",
     "a lock waiter is announced",
     "a combined swap is handed over undecided",
-    "a vote is shared during an upgrade",
-    "a turn is reserved during an upgrade",
-    "a lock waiter is announced during an upgrade",
     "an Accept is rejected in round 0",
-    "swaps are combined after an upgrade",
     "a set wins a spare revision",
     "a seat asks for the receipt of a swap whose entry has ended",
 ];
+
+fn is_combined(entry: &Entry) -> bool {
+    entry.first_revision() < entry.revision()
+}
 
 /// What goes on while a message is sent.
 pub(super) struct Meanwhile {
@@ -84,26 +81,26 @@ impl Taken {
             Message::Read { asked, .. }
                 if matches!(asked[..], [Lease::Session { boot: RECEIPT_BOOT, .. }]) =>
             {
-                44
+                38
             }
-            Message::Rejected { promised, .. } if promised.round.0 == 0 => 41,
-            Message::Queued { .. } => 35,
-            Message::Waiting { .. } => 36,
-            Message::State { undecided, .. } if undecided.iter().any(|vote| is_combined(&vote.entry)) => 37,
-            Message::State { undecided, .. } if undecided.iter().any(|vote| vote.entry.revision() > 0) => 20,
-            Message::ReadReply { state: AcceptorState::Revising { .. }, .. } => 21,
-            Message::DecidedRevision { in_force: false, .. } => 22,
-            Message::DecidedRevision { register, .. } if register.generation < meanwhile().floor => 23,
+            Message::Rejected { promised, .. } if promised.round.0 == 0 => 36,
+            Message::Queued { .. } => 33,
+            Message::Waiting { .. } => 34,
+            Message::State { undecided, .. } if undecided.iter().any(|vote| is_combined(&vote.entry)) => 35,
+            Message::State { undecided, .. } if undecided.iter().any(|vote| vote.entry.revision() > 0) => 19,
+            Message::ReadReply { state: AcceptorState::Revising { .. }, .. } => 20,
+            Message::DecidedRevision { in_force: false, .. } => 21,
+            Message::DecidedRevision { register, .. } if register.generation < meanwhile().floor => 22,
             Message::PrepareRevision { register, base, .. } if base.is_tombstone() => {
-                if is_session(&register.id) { 24 } else { 25 }
+                if is_session(&register.id) { 23 } else { 24 }
             }
-            Message::State { votes: false, undecided, .. } if undecided.iter().any(is_end) => 18,
-            Message::State { votes: true, .. } if meanwhile().store_joins => 17,
-            Message::Stale { generation, .. } if *generation == meanwhile().floor => 19,
+            Message::State { votes: false, undecided, .. } if undecided.iter().any(is_end) => 17,
+            Message::State { votes: true, .. } if meanwhile().store_joins => 16,
+            Message::Stale { generation, .. } if *generation == meanwhile().floor => 18,
             Message::State { votes: false, undecided, .. } if !undecided.is_empty() => 0,
             Message::State { votes: true, .. } => 1,
-            Message::Voted { flagged: true, .. } => 34,
-            Message::Voted { revision, .. } => 32 + u32::from(*revision > 0),
+            Message::Voted { flagged: true, .. } => 32,
+            Message::Voted { revision, .. } => 30 + u32::from(*revision > 0),
             Message::Removed { .. } => 2,
             Message::Copying {} => 3,
             Message::Accepted { flagged: true, .. } => 4,
@@ -118,7 +115,6 @@ impl Taken {
             Message::Paused { step: 5, .. } if meanwhile().lock_passes_on => 15,
             Message::Paused { step: 5, .. } => 14,
             Message::Paused { .. } => 13,
-            Message::Hello { hello } if hello.newest < PROTOCOL => 16,
             _ => return,
         };
         self.0 |= 1 << path;
@@ -127,31 +123,18 @@ impl Taken {
     /// A node has sent this in a turn in which it hedged.
     pub(super) fn record_hedge(&mut self, message: &Message) {
         let path = match message {
-            Message::Prepare { .. } => 27,
-            Message::PrepareRevision { .. } => 28,
-            Message::Request { op: Op::Put { .. }, .. } => 29,
-            Message::Request { op: Op::Swap { .. }, .. } => 30,
-            Message::Request { op: Op::Get { .. }, .. } => 31,
-            _ => return,
-        };
-        self.0 |= 1 << path;
-    }
-
-    /// A node has sent this during or after a rolling upgrade.
-    pub(super) fn record_upgrade(&mut self, message: &Message, has_older_seat: bool) {
-        let path = match message {
-            Message::Voted { .. } if has_older_seat => 38,
-            Message::Queued { .. } if has_older_seat => 39,
-            Message::Waiting { .. } if has_older_seat => 40,
-            Message::Accept { entry, .. } if is_combined(entry) => 42,
-            Message::Request { op: Op::Update { .. } | Op::Set { .. }, .. } if has_older_seat => 26,
+            Message::Prepare { .. } => 25,
+            Message::PrepareRevision { .. } => 26,
+            Message::Request { op: Op::Put { .. }, .. } => 27,
+            Message::Request { op: Op::Swap { .. }, .. } => 28,
+            Message::Request { op: Op::Get { .. }, .. } => 29,
             _ => return,
         };
         self.0 |= 1 << path;
     }
 
     pub(super) fn record_passenger(&mut self) {
-        self.0 |= 1 << 43;
+        self.0 |= 1 << 37;
     }
 
     /// Those that were not taken.

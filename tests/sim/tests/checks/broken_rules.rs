@@ -65,7 +65,6 @@ const BY_STEPS: &[&str] = &[
     "reports_are_complete",
     "pages_sync_elsewhere",
     "near_seats_compact",
-    "upgrades_are_final",
     "tickets_follow_entries",
     "listings_follow_tickets",
     "unknown_tickets_are_ahead",

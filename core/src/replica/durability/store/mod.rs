@@ -10,21 +10,17 @@ use super::retention::Retention;
 use super::ttl_timers::TtlTimers;
 use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
 use crate::random::Random;
-use crate::replica::registers::{Journal, Records, Registers, Row, Writes, last_change_key, rosters};
+use crate::replica::registers::{Journal, Registers, Row, Writes, last_change_key, rosters};
 use crate::replica::runtime::{Context, Identity};
 use crate::replica::time::constants::store::CURSOR_DELAY;
 use crate::rules::Rules;
 use crate::sorted::Map;
 use crate::storage::{Batch, Loaded, Record};
 use crate::types::{Bootstrap, Epoch, Error, KeyId, NodeId, Opening, Seat, StoreId};
-use crate::wire::PROTOCOL;
 
 /// The version of the record format. All older ones are still read.
 // See `docs/internals/formats.md#store`.
 const FORMAT: u32 = 8;
-
-/// The format until the upgrade is finished. The previous release can read it.
-const COMPATIBLE_FORMAT: u32 = 7;
 
 /// The lowest format that an opened store has. Releases of earlier formats do not know of its fences.
 const OPENED_FORMAT: u32 = 4;
@@ -139,15 +135,7 @@ impl Store {
             None => {
                 let (store, node) = (StoreId(random.name()), NodeId(random.name()));
                 let cluster = cluster.to_owned();
-                Meta {
-                    format: COMPATIBLE_FORMAT,
-                    cluster,
-                    cluster_size: size,
-                    seat: Some(seat),
-                    store,
-                    node,
-                    boot: 0,
-                }
+                Meta { format: FORMAT, cluster, cluster_size: size, seat: Some(seat), store, node, boot: 0 }
             }
         };
         meta.check_cluster(cluster)?;
@@ -254,21 +242,11 @@ impl Store {
         self.raise_format(rules);
     }
 
-    /// Makes releases before the previous one refuse this store, because they would misread its changes.
+    /// Makes releases of earlier formats refuse this store, because they would misread its changes.
     ///
-    /// Opening a store does not do this. A node that was upgraded too early, and that its peers refuse, can go back.
+    /// Opening a store does not do this, so a node that was upgraded too early can usually go back.
     fn raise_format(&mut self, rules: Rules) {
-        if self.meta.format < COMPATIBLE_FORMAT && rules.format_follows_changes() {
-            (self.meta.format, self.meta_is_dirty) = (COMPATIBLE_FORMAT, true);
-        }
-    }
-
-    /// Makes the previous release refuse this store too. A vote is enough, because the key may then be chosen.
-    fn follow_upgrade(&mut self, rules: Rules, records: &Records) {
-        if self.meta.format < FORMAT
-            && records.has_entry(&KeyId::of_upgrade(PROTOCOL))
-            && rules.upgrades_are_final()
-        {
+        if self.meta.format < FORMAT && rules.format_follows_changes() {
             (self.meta.format, self.meta_is_dirty) = (FORMAT, true);
         }
     }
@@ -350,7 +328,6 @@ impl Store {
         if write {
             if !registers.table.journal.is_clean() {
                 self.raise_format(cx.rules);
-                self.follow_upgrade(cx.rules, registers.records());
             }
             if std::mem::take(&mut self.meta_is_dirty) {
                 puts.push(self.meta.to_record());

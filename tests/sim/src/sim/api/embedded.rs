@@ -47,7 +47,6 @@ impl Run {
     pub(super) fn any_request(&self, may_deadlock: bool) -> Request {
         let target = self.pick(&self.scenario.targets);
         let mode = match self.pick(&self.scenario.modes) {
-            mode if mode.limit().is_some() && !self.is_upgraded.get() => Mode::Wait,
             mode if target != Target::Election || mode == Mode::Steal => mode,
             _ => Mode::Wait,
         };

@@ -9,7 +9,7 @@
 //! | `network`, `nodes`, `faults` | How links, disks and processes fail |
 //! | `embedded`, `remote`, `keys` | Clients with guards, with only a session's ID, and with plain keys |
 //! | `aged` | The stores with a long past from which some schedules start |
-//! | `upgrade` | The rolling upgrade with which some schedules start |
+//! | `rolling` | The rolling restart with which some schedules start |
 //! | `oracle` | Safety of locks and sessions |
 //! | `progress`, `key_rivals`, `lock_rivals`, `idle`, `restore` | The checks at the end |
 //! | `bystanders` | Holders and waiters, while another seat is replaced or restarts |
@@ -27,8 +27,7 @@
 //! schedules then start rivals for one lock that never stop. Their shares are measured, none may starve, and a request
 //! from 150 ms away must finish.
 //!
-//! Some schedules start with a rolling upgrade under contended sets, updates and locks. Half of them finish it. The
-//! current code stands in for the previous release. The nemesis runs its real binary.
+//! Some schedules start with a rolling restart under contended sets, updates and locks.
 //!
 //! Over a quarter of all schedules have **lasting faults**. One quorum is repaired, possibly during the bootstrap or
 //! connected through only one seat, and all other faults stay. Each frame and each sync may also take up to 2 s. At
@@ -61,10 +60,10 @@ mod recovery;
 mod remote;
 mod restarts;
 mod restore;
+mod rolling;
 mod scenario;
 mod sliding;
 mod timing;
-mod upgrade;
 
 use std::cell::{Cell, RefCell, RefMut};
 use std::collections::BTreeMap;
@@ -113,8 +112,6 @@ struct Run {
     keys: RefCell<Keys>,
     /// Sessions that outlive their clients.
     open_sessions: RefCell<Vec<Session>>,
-    /// Whether the upgrade is known to be finished, so that locks can have limits.
-    is_upgraded: Cell<bool>,
     /// Whether the transient faults are over.
     is_settled: Cell<bool>,
     /// Whether the clients' work is over, so that their sessions are no longer renewed.
@@ -159,7 +156,6 @@ fn simulate<T: 'static>(
         oracle: RefCell::new(Oracle::new(clock.clone())),
         keys: RefCell::default(),
         open_sessions: RefCell::default(),
-        is_upgraded: Cell::new(!scenario.has_upgrade),
         is_settled: Cell::new(false),
         is_idle: Cell::new(false),
         times: RefCell::default(),
@@ -181,14 +177,14 @@ fn simulate<T: 'static>(
     let (steps, now) = (world.steps, run.clock.micros());
     let result = run.violation.take().map_or_else(|| main.take(), Err);
     let value = result.map_err(|what| format!("{what}, at {now}\nplan: {:?}", run.scenario))?;
-    let (tokens, paths) = (run.oracle().tokens(), run.conditions().paths);
+    let tokens = run.oracle().tokens();
     let report = Report {
         digest: BuildHasherDefault::<DefaultHasher>::default().hash_one((&tokens, now, steps)),
         steps,
         answered: tokens.iter().flatten().count(),
         operations: tokens.len(),
         seconds: (now - start) / SECOND,
-        paths,
+        paths: super::paths::Taken::default(),
         measurements: run.measurements.take(),
     };
     Ok((value, report))
@@ -201,8 +197,8 @@ impl Run {
             let has_formed = self.until(|| self.scenario.nodes().all(|node| self.at(node).id().is_some()));
             self.at_most(3 * SECOND, has_formed).await;
         }
-        if self.scenario.has_upgrade {
-            self.dice.fork(self.rolling_upgrade()).await?;
+        if self.scenario.has_rolling_restart {
+            self.dice.fork(self.restart_under_load()).await?;
         }
         let count = if self.scenario.lasting.is_some() { self.below(3) } else { 2 + self.below(3) };
         let clients = self.clients((0..count).map(async |n| match (self.scenario.pattern, self.below(5)) {

@@ -5,13 +5,11 @@ use std::task::Waker;
 use std::time::Duration;
 
 use paxoskv_core::transport::Event;
-use paxoskv_core::wire::{Message, read_frame, write_frame};
+use paxoskv_core::wire::{Message, read_frame};
 use paxoskv_core::{Bootstrap, Seat};
 
 use super::scenario::{Delays, MS, Scenario};
-use crate::previous;
 use crate::sim::disk::is_bootstrap;
-use crate::sim::paths::Taken;
 use crate::sim::quiet::Activity;
 use paxoskv_support::dice::{Dice, Stream, Streams};
 use paxoskv_support::virtual_time::VirtualTimer;
@@ -54,10 +52,6 @@ pub(super) struct Conditions {
     pub(super) dice: Streams,
     pub(super) delays: Delays,
     regions: Option<usize>,
-    /// The nodes that run the previous release.
-    pub(super) older: BTreeSet<usize>,
-    has_upgrade: bool,
-    pub(super) paths: Taken,
     pub(super) is_lossy: bool,
     pub(super) has_jitter: bool,
     pub(super) faults: BTreeSet<Fault>,
@@ -80,9 +74,6 @@ impl Conditions {
             dice: Streams::new(seed),
             delays: scenario.delays,
             regions: scenario.regions,
-            older: scenario.nodes().filter(|_| scenario.has_upgrade).collect(),
-            has_upgrade: scenario.has_upgrade,
-            paths: Taken::default(),
             is_lossy: scenario.is_lossy,
             has_jitter: true,
             faults: BTreeSet::new(),
@@ -106,9 +97,6 @@ impl Conditions {
     pub(super) fn transmit(&mut self, from: usize, to: usize, event: &mut Event) -> Duration {
         let (link, is_lost) = match event {
             Event::Frame { link, bytes } => {
-                if self.has_upgrade {
-                    *bytes = self.translate([from, to], bytes);
-                }
                 let is_inspected =
                     self.trace || self.trap.is_some() || self.activity.is_some() || !self.is_bootstrapped;
                 (
@@ -130,19 +118,6 @@ impl Conditions {
     /// Whether the next frame of a link overtakes the one that has just arrived.
     pub(super) fn reorders(&self, dice: &mut Dice) -> bool {
         self.is_lossy && dice.chance(REORDERING)
-    }
-
-    fn translate(&mut self, ends: [usize; 2], frame: &[u8]) -> Vec<u8> {
-        let is_older = ends.iter().any(|end| self.older.contains(end));
-        let has_older_seat = self.older.iter().any(|node| *node > 0);
-        let mut messages = read_frame(frame).unwrap_or_default();
-        for message in &mut messages {
-            self.paths.record_upgrade(message, has_older_seat);
-            if is_older {
-                previous::translate(message).unwrap_or_else(|what| panic!("{what}"));
-            }
-        }
-        write_frame(&messages)
     }
 
     /// Returns whether the trap drops the frame.

@@ -76,8 +76,8 @@ pub(super) struct Scenario {
     pub(super) has_compaction: bool,
     /// If set, the nodes are spread over this many regions, and only frames between regions take the full delay.
     pub(super) regions: Option<usize>,
-    /// Whether all nodes start with the previous release.
-    pub(super) has_upgrade: bool,
+    /// Whether the schedule starts by restarting each node in turn.
+    pub(super) has_rolling_restart: bool,
     /// If set, the seats start with the stores of this aged cluster.
     pub(super) past: Option<u64>,
     /// Whether the stores are locked, as those of native nodes are.
@@ -117,7 +117,7 @@ impl Scenario {
             has_restore: !is_lasting && dice.chance(150),
             has_compaction: !is_lasting && dice.chance(100),
             regions: Dice::new(!seed).one_of([None, None, Some(2), Some(3)]).filter(|_| !is_lasting),
-            has_upgrade: !is_lasting && seed.is_multiple_of(12),
+            has_rolling_restart: !is_lasting && seed.is_multiple_of(12),
             past: (seed % 3 == 1).then_some(seed / 3 % PASTS),
             has_exclusive_stores: Dice::new(seed.rotate_left(48)).chance(700),
         };
@@ -152,7 +152,7 @@ impl Scenario {
             has_restore: false,
             has_compaction: false,
             regions: None,
-            has_upgrade: false,
+            has_rolling_restart: false,
             past: None,
             has_exclusive_stores: false,
         }
@@ -186,7 +186,8 @@ impl Scenario {
 
     /// Whether nothing can make a live client lose its session.
     pub(super) fn is_calm(&self) -> bool {
-        let has_faults = self.faults > 0 || self.has_upgrade || self.is_lossy || self.lasting.is_some();
+        let has_faults =
+            self.faults > 0 || self.has_rolling_restart || self.is_lossy || self.lasting.is_some();
         !has_faults && !self.has_compaction && !self.modes.contains(&Mode::Steal)
     }
 

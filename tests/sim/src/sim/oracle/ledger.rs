@@ -58,7 +58,7 @@ pub struct Ledger {
     /// The version that each mutable put or swap has written, by its own latch. TTL sessions are left out.
     written: BTreeMap<Lease, KeyVersion>,
     choices: u64,
-    /// Whether the bootstrap has finished the upgrade. Stores then derive its key, without any vote.
+    /// Whether the bootstrap names an upgrade key. Stores then derive that, without any vote.
     starts_finished: bool,
 }
 

@@ -19,7 +19,6 @@ impl Plan {
             lose_disk: often(600, 3),
             resize: often(600, 3),
             backup: often(300, 1),
-            upgrades: often(400, 1) > 0,
             auto_replace: often(300, 1) > 0,
             ..Self::basic(FORGETTING + dice.below(1 << 40))
         }
@@ -67,7 +66,6 @@ impl Plan {
             blackout,
             sessions: dice.pick(&[0, 0, 200]).unwrap_or(0),
             lockers: false,
-            upgrades: false,
             attested: seed.is_multiple_of(5),
             restart: 0,
             restart_one: 0,
@@ -169,7 +167,6 @@ impl Plan {
                 lose_disk: u64::from(seed % 4 == 1),
                 resize: u64::from(seed % 4 == 2),
                 backup: u64::from(seed % 7 == 1),
-                upgrades: seed % 7 == 3,
                 seats: [3, 3, 1, 2, 5][(seed / 11 % 5) as usize],
                 fault_every: [60_000, 300_000, 1_000_000][(seed / 5 % 3) as usize],
                 faulty: 9_000_000,
@@ -182,7 +179,6 @@ impl Plan {
             },
             BACKUPS.. => Self {
                 backup: 8,
-                upgrades: seed % 7 == 3,
                 lose_disk: u64::from(seed % 4 == 1),
                 keys: 6,
                 clients: 6,

@@ -185,8 +185,6 @@ pub struct Plan {
     pub sessions: u64,
     /// Whether half of the clients want a lock.
     pub lockers: bool,
-    /// Whether processes may start as the previous release.
-    pub upgrades: bool,
     /// Whether transports know for certain that a process has died.
     pub attested: bool,
     /// `None` if all keys are write-once.
@@ -303,7 +301,6 @@ impl Plan {
             resize: 4,
             lose_disk: dice.one_of([0, 2]),
             backup: dice.one_of([0, 0, 1]),
-            upgrades: dice.chance(300),
             swarm: Swarm::for_backlogs(dice),
             ..Self::basic(LATE_ANSWERS + dice.below(1 << 40))
         }

@@ -32,7 +32,7 @@ impl Swaps {
 impl Plan {
     fn with_swaps(seed: u64, kind: u64, dice: &mut Dice) -> Self {
         let plan = Self::new(kind + dice.below(1 << 40));
-        Self { seed, swaps: Some(Swaps::random(dice)), upgrades: plan.upgrades || dice.chance(100), ..plan }
+        Self { seed, swaps: Some(Swaps::random(dice)), ..plan }
     }
 
     /// A run of any kind of write-once keys, with swaps added.

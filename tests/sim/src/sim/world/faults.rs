@@ -1,25 +1,21 @@
 //! Faults and their repair.
 
 use paxoskv_core::replica::Input;
-use paxoskv_core::wire::PROTOCOL;
 
 use super::{Event, Host, Repair, World};
 use crate::sim::disk::Disk;
 use paxoskv_support::dice::Stream;
 
 impl World {
-    /// Stops all faults: everything is repaired, started, and of this release.
+    /// Stops all faults: everything is repaired and started.
     pub(super) fn heal(&mut self) {
         self.release(|_| true);
         self.faulty = false;
         self.cut.clear();
         for host in 0..self.hosts.len() {
             self.after(0, Event::Repair { what: Repair::Thaw(host) });
-            let Host { start, version, .. } = self.hosts[host];
-            match self.hosts[host].node {
-                None => drop(self.after(1_000, Event::Start { host })),
-                Some(_) if version < PROTOCOL => drop(self.after(1_000, Event::Restart { host, start })),
-                Some(_) => {}
+            if self.hosts[host].node.is_none() {
+                self.after(1_000, Event::Start { host });
             }
         }
     }

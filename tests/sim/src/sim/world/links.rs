@@ -70,7 +70,6 @@ impl World {
     /// A node sends a frame: the oracle reads it, and the network carries it.
     pub(super) fn send(&mut self, from: usize, link: LinkId, frame: Vec<u8>) -> Result<(), String> {
         let to = self.other_end(from, link);
-        let frame = self.translate(frame, from, to)?;
         frame
             .chunks(8)
             .for_each(|word| self.hash(word.iter().fold(0, |all, byte| all << 8 | u64::from(*byte))));

@@ -103,9 +103,7 @@ impl World {
         self.pause_lister();
         let (items, more, synced) = match outcome {
             Outcome::List { items, more, synced } => (items, more, synced),
-            Outcome::Failed { error }
-                if self.plan.upgrades || !matches!(error, Error::Unsupported { .. }) =>
-            {
+            Outcome::Failed { error } if !matches!(error, Error::Unsupported { .. }) => {
                 return Ok(());
             }
             other => return Err(format!("a listing gets {other:?}")),

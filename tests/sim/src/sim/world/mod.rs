@@ -14,7 +14,6 @@ mod sets;
 mod swaps;
 mod timing;
 mod ttl;
-mod versions;
 mod watchers;
 mod writes;
 
@@ -23,7 +22,7 @@ use std::time::Duration;
 
 use paxoskv_core::replica::{Input, Output, Replica, Setup};
 use paxoskv_core::storage::Loaded;
-use paxoskv_core::wire::{Outcome, PROTOCOL};
+use paxoskv_core::wire::Outcome;
 use paxoskv_core::{CallId, ClusterId, Error, Moment, Opening, Rules, Seat, Status};
 
 use super::disk::Disk;
@@ -74,8 +73,6 @@ pub(super) struct Host {
     pub(super) retired: bool,
     /// Its store has lost its seat, or is to.
     pub(super) removed: bool,
-    /// The newest protocol version that it speaks.
-    version: u32,
     /// Since when its status has claimed a quorum that cannot vote.
     wrong_since: Option<Micros>,
     /// Its configured cluster size. Without one, it joins the existing cluster.
@@ -240,7 +237,6 @@ impl World {
             slow_until: 0,
             retired: false,
             removed: false,
-            version: PROTOCOL,
             wrong_since: None,
             size: Some(self.plan.seats),
         });
@@ -351,7 +347,7 @@ impl World {
         let open = self.hosts[host].seat.is_none() && self.dice.of(Stream::Host(host)).chance(500);
         // An observer that is told of another size than the cluster has by now is not let in.
         let changes = self.hosts[host].seat.is_none() && self.plan.resize > 0;
-        let (settings, version) = (self.plan.settings(), self.choose_version(host));
+        let settings = self.plan.settings();
         let setup = Setup {
             cluster: (!open).then(|| "simulated".to_owned()),
             cluster_size: self.hosts[host].size.filter(|_| !open && !changes),
@@ -368,7 +364,6 @@ impl World {
         at.start += 1;
         at.node = Some(node);
         at.status = None;
-        at.version = version;
         self.input(host, Input::Tick)
     }
 

@@ -105,9 +105,7 @@ impl World {
     /// deliver promptly, and seats that report their vote.
     fn check_statuses(&mut self) -> Result<(), String> {
         let plan = &self.plan;
-        if plan.loss + plan.late + plan.partition + plan.freeze + plan.take_over + plan.swarm.stall > 0
-            || plan.upgrades
-        {
+        if plan.loss + plan.late + plan.partition + plan.freeze + plan.take_over + plan.swarm.stall > 0 {
             return Ok(());
         }
         let limit = 4_000 * plan.swarm.heartbeat_ms;

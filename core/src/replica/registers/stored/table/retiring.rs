@@ -23,8 +23,7 @@
 //! * The last page of each issuer. Without it, a delayed put could revive an ended lease.
 //! * `$grace` keys, whose entries only their owner ends. If one seat dropped an entry while another still granted that
 //!   level, the first could pass an incomplete state to a successor, which would suspect the owner too early.
-//! * The markers of locks that were shared before the upgrade. A client that has seen the marker uses the gate, while a new one would take the vacant
-//!   key.
+//! * The markers of locks. A client that has seen the marker uses the gate, while a new one would take the vacant key.
 // See `docs/internals/protocol.md#retiring-pages-and-rosters`.
 
 use super::Table;

@@ -1,5 +1,5 @@
-//! Releases, and the record that ends an upgrade.
-// See `docs/internals/protocol.md#ending-an-upgrade`.
+//! Releases, and the key that allows the lines of locks.
+// See `docs/internals/protocol.md#the-upgrade-key`.
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ use crate::codec::{encode, wire_struct};
 pub(crate) const UPGRADES: &str = "$upgrade";
 
 impl KeyId {
-    /// The key that is decided when the upgrade to a protocol version is finished.
+    /// The key that allows the features of a protocol version.
     pub(crate) fn of_upgrade(protocol: u32) -> Self {
         Self::join(UPGRADES, &encode(&protocol))
     }
@@ -61,7 +61,7 @@ impl fmt::Display for Release {
 /// What a node knows about the releases of its own store and its peers.
 pub(crate) struct ReleaseReport {
     pub(crate) stores: Vec<StoreRelease>,
-    /// Some of the observers that speak only an earlier protocol version.
+    /// Always empty. Release 0.1.2 cannot decode a report without it.
     pub(crate) old_clients: Vec<NodeId>,
 }
 
@@ -78,18 +78,6 @@ pub(crate) struct StoreRelease {
 
 wire_struct!(StoreRelease { seat, store, protocol, version });
 
-/// How far the upgrade to this release has got. Returned by [`Cluster::upgrade`](crate::Cluster::upgrade).
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Upgrade {
-    /// Whether the features that the previous release lacks are enabled. The cluster can then not be downgraded.
-    pub is_finished: bool,
-    /// All seats and spares, in the order of [`Status::seats`](crate::Status::seats).
-    pub seats: Vec<SeatRelease>,
-    /// Up to 100 clients of an earlier release that are linked to the reporting seat.
-    pub old_clients: Vec<NodeId>,
-}
-
 /// The release of one seat, or of a spare that is waiting for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -98,8 +86,6 @@ pub struct SeatRelease {
     pub seat: Seat,
     /// The seat's state.
     pub state: SeatState,
-    /// The version number, such as `0.1.1`. `None` if the seat is empty or down.
+    /// The version number, such as `0.2.0`. `None` if the seat is empty or down.
     pub version: Option<String>,
-    /// Whether the seat is known to have all features of this release.
-    pub is_upgraded: bool,
 }

@@ -1,4 +1,4 @@
-//! A rolling upgrade from the previous release, under clients that compete for a key and a lock.
+//! A rolling restart, as in an upgrade, under clients that compete for a key and a lock.
 
 use std::rc::Rc;
 
@@ -14,36 +14,22 @@ const RESENDS: u64 = 90 * SECOND;
 
 impl Run {
     /// Restarts the nodes in any order.
-    pub(super) async fn rolling_upgrade(self: &Rc<Self>) -> Checked {
-        let mut older: Vec<usize> = self.scenario.nodes().collect();
-        while !older.is_empty() {
-            let node = older.remove(self.dice.current().index(older.len()));
-            self.compete_during(self.upgrade(node)).await?;
+    pub(super) async fn restart_under_load(self: &Rc<Self>) -> Checked {
+        let mut left: Vec<usize> = self.scenario.nodes().collect();
+        while !left.is_empty() {
+            let node = left.remove(self.dice.current().index(left.len()));
+            self.compete_during(self.restart_in_turn(node)).await?;
         }
-        self.compete_during(self.check_counter()).await?;
-        if self.chance(500) {
-            self.compete_during(self.finish_upgrade()).await?;
-        }
-        Ok(())
+        self.compete_during(self.check_counter()).await
     }
 
-    /// A seat that has just restarted can still look down.
-    async fn finish_upgrade(&self) -> Checked {
-        while !self.is_upgraded.get() {
-            self.pause(8 * self.scenario.phase()).await;
-            self.is_upgraded.set(self.at(self.any_node()).finish_upgrade().await.is_ok());
-        }
-        Ok(())
-    }
-
-    async fn upgrade(self: &Rc<Self>, node: usize) -> Checked {
+    async fn restart_in_turn(self: &Rc<Self>, node: usize) -> Checked {
         let longest = 20 * self.scenario.phase();
         self.pause(longest).await;
         if self.chance(300) {
             self.inject(&[self.any_fault(self.any_node())]);
         }
         self.crash_soon(node).await;
-        self.conditions().older.remove(&node);
         self.pause(longest).await;
         self.heal();
         Ok(())
@@ -64,8 +50,12 @@ impl Run {
             self.pause(4 * self.scenario.phase()).await;
             Ok(())
         }));
-        self.bounded("the work during an upgrade", RESENDS, try_join3(updates, locks, self.dice.fork(step)))
-            .await?
-            .map(drop)
+        self.bounded(
+            "the work during a rolling restart",
+            RESENDS,
+            try_join3(updates, locks, self.dice.fork(step)),
+        )
+        .await?
+        .map(drop)
     }
 }
