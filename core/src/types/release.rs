@@ -34,9 +34,6 @@ impl Release {
         number(env!("CARGO_PKG_VERSION_PATCH")),
     );
 
-    /// The release of protocol 10, which does not announce its number.
-    pub(crate) const SILENT: Self = Self::new(0, 1, 0);
-
     /// The first release whose seats abstain in inquiries.
     pub(crate) const ABSTAINS: Self = Self::new(0, 1, 2);
 

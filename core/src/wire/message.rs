@@ -378,7 +378,7 @@ pub enum Message {
         /// The request's number.
         number: u64,
     },
-    /// Tells an observer that its request waits in a key's queue, so that it stays at this seat. Since version 11.
+    /// Tells an observer that its request waits in a key's queue, so that it stays at this seat.
     Held {
         /// The request's number.
         number: u64,
@@ -397,7 +397,7 @@ pub enum Message {
         /// The stores that were last seen with a release without swaps.
         stores: Vec<StoreId>,
     },
-    /// Requests a page of a seat's timers of TTL sessions. Since version 11.
+    /// Requests a page of a seat's timers of TTL sessions.
     AskTimers {
         /// Only sessions after this one.
         after: Option<SessionId>,
@@ -547,12 +547,12 @@ pub enum Message {
         /// The seats that it is linked to, or only a run because of which another has to stop.
         linked: Vec<super::Run>,
     },
-    /// Asks an earlier run of a store whether it can still write to it. Since version 11.
+    /// Asks an earlier run of a store whether it can still write to it.
     Challenge {
         /// The run that waits to replace it.
         successor: super::Run,
     },
-    /// Announces a copied store, or confirms that announcement. Since version 11.
+    /// Announces a copied store, or confirms that announcement.
     Copied {
         /// The processes that run on the copies.
         conflict: super::Conflict,

@@ -47,4 +47,4 @@ pub use crate::types::Limits;
 pub const PROTOCOL: u32 = 11;
 
 /// The oldest protocol version that this release supports. Nodes with no version in common refuse each other.
-pub const OLDEST_PROTOCOL: u32 = 10;
+pub const OLDEST_PROTOCOL: u32 = 11;

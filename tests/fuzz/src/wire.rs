@@ -38,7 +38,7 @@ pub fn strange_hello(bytes: &mut Bytes<'_>) -> Hello {
     let mut hello = hello(1 + bytes.below(5) as u8, 1 + bytes.below(3) as u64, None);
     for _ in 0..bytes.below(4) {
         match bytes.below(8) {
-            0 if bytes.picks_swaps() => (hello.protocol, hello.newest) = (9, 10),
+            0 if bytes.picks_swaps() => (hello.protocol, hello.newest) = (10, 11),
             0 => hello.protocol = bytes.number() as u32,
             1 => hello.cluster = [None, Some("other".into()), Some(String::new())][bytes.below(3)].clone(),
             2 => hello.cluster_size = [None, Some(bytes.number() as u32)][bytes.below(2)],

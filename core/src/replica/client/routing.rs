@@ -12,7 +12,7 @@ use crate::replica::time::constants::routing::{
 use crate::settings::Settings;
 use crate::transport::LinkId;
 use crate::types::{CallId, Error, NodeId, SESSIONS};
-use crate::wire::{Hello, Op, Outcome, PROTOCOL, Report};
+use crate::wire::{Op, Outcome, Report};
 
 /// How long to wait for a seat before trying another, when `timeouts` seats have already timed out.
 pub(super) fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
@@ -103,20 +103,14 @@ pub(super) fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: 
 
 /// The index of the connected seat that is best for an operation, if there is one.
 pub(crate) fn preferred_seat(peers: &Peers, op: &Op) -> Option<usize> {
-    let is_preferred = |hello: &Hello| match op {
-        // Any seat but the one that has issued the cursor or the previous page would have to sync.
-        Op::Changes { after: Some(cursor), .. } => hello.node == cursor.incarnation.node,
-        Op::List { synced: Some(process), .. } => hello.node == process.node,
-        _ => hello.newest >= PROTOCOL,
+    // Any seat but the one that has issued the cursor or the previous page would have to sync.
+    let node = match op {
+        Op::Changes { after: Some(cursor), .. } => cursor.incarnation.node,
+        Op::List { synced: Some(process), .. } => process.node,
+        _ => return None,
     };
-    let has_preference = matches!(
-        op,
-        Op::Changes { after: Some(_), .. }
-            | Op::List { synced: Some(_), .. }
-            | Op::Report { report: Report::Releases }
-    );
-    let links = if has_preference { peers.electorate().claimant_links() } else { &[] };
-    links.iter().position(|link| peers.hello(*link).is_some_and(is_preferred))
+    let links = peers.electorate().claimant_links();
+    links.iter().position(|link| peers.hello(*link).is_some_and(|hello| hello.node == node))
 }
 
 /// Whether the seat on a link lacks a quorum that the operation needs. Watches change seats by themselves.

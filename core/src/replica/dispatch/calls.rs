@@ -35,13 +35,6 @@ impl Replica {
         if let Op::StoreStatus { within, is_recovering } = op {
             return self.room_handler().report_store_status(call, within, is_recovering);
         }
-        // Older seats lack this report, but their Hellos say enough.
-        if matches!(op, Op::Report { report: Report::Releases })
-            && client::preferred_seat(&self.peers, &op).is_none()
-        {
-            let report = self.report_releases();
-            return client::respond(&mut self.cx.outbox, Origin::Own(call), report);
-        }
         let is_local = !self.forwards_calls() || self.cx.me.seat.is_some() && is_about_node(&op);
         let request = Request { origin: Origin::Own(call), op, timeout };
         if is_local {

@@ -101,10 +101,6 @@ impl Replica {
         self.compare_stores();
     }
 
-    pub(super) fn report_releases(&self) -> Outcome {
-        Outcome::report(&releases::report(&self.cx.me, &self.peers, &self.quotas))
-    }
-
     /// Answers a request for the report, or a put that a withdrawn seat has no memory for. Returns whether it did.
     pub(super) fn answer_by_health(&mut self, Request { origin, op, .. }: &Request) -> bool {
         let outcome = match (op, self.cx.me.seat) {
@@ -131,7 +127,9 @@ impl Replica {
                     &Reporter { cx, quotas, size: &registers.records().size, peers, membership }.findings(),
                 )
             }
-            (Op::Report { report: Report::Releases }, Some(_)) => self.report_releases(),
+            (Op::Report { report: Report::Releases }, Some(_)) => {
+                Outcome::report(&releases::report(&self.cx.me, &self.peers, &self.quotas))
+            }
             _ => return false,
         };
         client::respond(&mut self.cx.outbox, *origin, outcome);

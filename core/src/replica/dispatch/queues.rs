@@ -8,7 +8,6 @@ use crate::replica::Replica;
 use crate::replica::runtime::Slot;
 use crate::transport::LinkId;
 use crate::types::{Register, Seat};
-use crate::wire::versions::HAS_HELD;
 use crate::wire::{Announcement, Message};
 
 impl Replica {
@@ -31,9 +30,7 @@ impl Replica {
     }
 
     pub(super) fn report_held(&mut self, link: LinkId, number: u64) {
-        if self.peers.speaks(link, HAS_HELD) {
-            self.cx.outbox.send(&[link], &Message::Held { number });
-        }
+        self.cx.outbox.send(&[link], &Message::Held { number });
     }
 
     /// The seats that wait for a decision, but have no link to its proposer. Call this before learning it, while an

@@ -8,7 +8,6 @@ use crate::replica::Replica;
 use crate::replica::liveness::expiry;
 use crate::transport::LinkId;
 use crate::types::SessionId;
-use crate::wire::versions::HAS_TIMERS;
 use crate::wire::{Message, TtlTimer};
 
 impl Replica {
@@ -27,7 +26,7 @@ impl Replica {
     }
 
     pub(super) fn ask_for_timers(&mut self, link: LinkId, after: Option<SessionId>) {
-        if self.registers.table.leases.has_ttl_sessions() && self.peers.speaks(link, HAS_TIMERS) {
+        if self.registers.table.leases.has_ttl_sessions() {
             self.cx.outbox.send(&[link], &Message::AskTimers { after });
         }
     }

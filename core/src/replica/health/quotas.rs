@@ -22,7 +22,7 @@ const REPEAT: u64 = 8;
 impl Quotas {
     /// The release that a store has announced in this opening.
     pub(crate) fn release_of(&self, claim: Claim) -> Option<Release> {
-        self.0[self.position(Some(claim))?].limits.as_ref().map(settings::release)
+        self.0[self.position(Some(claim))?].limits.as_ref().and_then(settings::release)
     }
 }
 
@@ -84,7 +84,9 @@ impl QuotaHandler<'_> {
     pub(crate) fn handle_limits(&mut self, link: LinkId, limits: Limits) {
         if let Some(sender) = self.quotas.position(self.peers.hello(link).and_then(|hello| hello.claim)) {
             let (known, release) = (&mut self.quotas.0[sender], settings::release(&limits));
-            if known.limits.replace(limits).is_none() && release != Release::OWN {
+            if known.limits.replace(limits).is_none()
+                && let Some(release) = release.filter(|release| *release != Release::OWN)
+            {
                 tracing::info!("{} runs release {release}, and this seat {}", known.claim.seat, Release::OWN);
             }
         }

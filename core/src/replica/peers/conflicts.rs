@@ -6,11 +6,10 @@
 
 use tracing::warn;
 
-use super::{Link, Membership, Peers};
+use super::{Membership, Peers};
 use crate::replica::runtime::{Context, Event, Outbox};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::Seat;
-use crate::wire::versions::HAS_CONFLICTS;
 use crate::wire::{Conflict, Message, Run};
 
 /// The most conflicts that a seat remembers.
@@ -51,22 +50,9 @@ pub(super) fn give_way(outbox: &mut Outbox, me: Run, rival: Run, stops_both: boo
 }
 
 impl Peers {
-    /// Like [`speaks`](Self::speaks), but also for a peer whose `Hello` is deferred.
-    pub(super) fn knows_conflicts(&self, link: LinkId) -> bool {
-        self.links.get(&link).and_then(Link::any_hello).is_some_and(|hello| hello.newest >= HAS_CONFLICTS)
-    }
-
     pub(super) fn send_conflict(&self, cx: &mut Context, link: LinkId, conflict: Conflict) {
-        if self.reporter(cx, link).is_none() {
-            return;
-        }
-        if self.knows_conflicts(link) {
+        if self.reporter(cx, link).is_some() {
             cx.outbox.send(&[link], &Message::Copied { conflict });
-        } else if conflict.stops_both && (self.resigned.is_some() || self.is_party(cx, link, &conflict)) {
-            // Version 10 stops a run only for one that excludes it.
-            let twin = |run: Run| Run { nonce: !run.nonce, ..run };
-            let linked = vec![twin(conflict.rival), twin(conflict.run)];
-            cx.outbox.send(&[link], &Message::Runs { nonce: self.nonce, linked });
         }
     }
 
@@ -176,12 +162,7 @@ impl Peers {
         peer: Run,
         linked: &[Run],
     ) -> bool {
-        if let Some(own) = self.resigned {
-            // A seat of version 10 confirms only by no longer reporting the rival.
-            if !self.knows_conflicts(link) && peer != own.rival && !linked.contains(&own.rival) {
-                self.send_conflict(cx, link, own);
-                cx.emit(Event::Copied);
-            }
+        if self.resigned.is_some() {
             return true;
         }
         let (me, mut is_stopped) = (self.own_run(&cx.me), false);

@@ -163,10 +163,6 @@ impl Peers {
             if !linked.iter().any(|run| excludes(run, &me)) {
                 self.send_rival(&mut cx.outbox, link, peer, rival);
             }
-            // A peer of version 10 resigns by naming a run that excludes its rival.
-            if linked.iter().any(|run| excludes(run, &rival)) {
-                self.record_conflict(cx, membership, Conflict { run: peer, rival, stops_both: true });
-            }
             // A deferred link carries no votes. It stays up, because the peer may have a conflict to report.
             if self.hello(link).is_some() {
                 self.close(cx, membership, link, CloseReason::Refused(runs_twice(claim.seat)));
@@ -207,7 +203,7 @@ impl Peers {
     /// Handles the report of another process on this store. What two processes without votes cannot settle is left to
     /// the seats.
     fn meet_rival(&mut self, cx: &mut Context, link: LinkId, me: Run, peer: Run, linked: &[Run]) {
-        let (has_voted, is_vetted) = (cx.outbox.has_voted(), self.vets(cx, link));
+        let (has_voted, is_vetted) = (cx.outbox.has_voted(), self.expects_copies(cx, link));
         let has_served = has_voted || !self.accepted_by.is_empty();
         match peer.claim.opening.cmp(&me.claim.opening) {
             Ordering::Less if has_voted || !is_vetted => self.send_rival(&mut cx.outbox, link, peer, me),

@@ -97,11 +97,6 @@ fn redundant(known: &Link, new: &Link, has_higher_id: bool) -> Option<Redundant>
 }
 
 impl Peers {
-    /// Whether a peer supports this protocol version or a later one.
-    pub(crate) fn speaks(&self, link: LinkId, version: u32) -> bool {
-        self.hello(link).is_some_and(|hello| hello.newest >= version)
-    }
-
     pub(super) fn check(&self, cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), Refusal> {
         check_cluster(cx, membership, hello)?;
         self.check_claim(cx, membership, hello)

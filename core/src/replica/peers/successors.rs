@@ -6,10 +6,9 @@
 
 use super::silence::shortest_timeout;
 use super::{Membership, Peers};
-use crate::replica::runtime::{Context, Outbox};
+use crate::replica::runtime::Context;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::Opening;
-use crate::wire::versions::HAS_CONFLICTS;
 use crate::wire::{Claim, Conflict, Message, Run};
 
 /// The longest wait, in link timeouts. A predecessor whose storage hangs answers pings, but no challenge.
@@ -26,11 +25,6 @@ impl Peers {
         cx.me.seat.is_some() && !is_among_tabs && cx.rules.refuse_copies()
     }
 
-    /// Whether successors wait on this link.
-    pub(super) fn vets(&self, cx: &Context, link: LinkId) -> bool {
-        self.expects_copies(cx, link) && self.knows_conflicts(link)
-    }
-
     /// Whether an earlier run of the store is linked to a seat, and no seat is known to have accepted this one.
     pub(super) fn has_predecessor(&self, claim: Claim) -> bool {
         self.known_opening(claim.store).is_some_and(|known| known < claim.opening)
@@ -40,7 +34,7 @@ impl Peers {
         let limit = (shortest_timeout(&cx.settings) + cx.recent_pace()) * MAX_WAIT;
         claim.store != cx.me.store
             && self.has_predecessor(claim)
-            && self.vets(cx, link)
+            && self.expects_copies(cx, link)
             && self.up_since(link).is_some_and(|since| cx.now < since.saturating_add(limit))
     }
 
@@ -53,7 +47,7 @@ impl Peers {
     pub(super) fn may_be_waiting_at(&self, cx: &Context, link: LinkId) -> bool {
         cx.me.opening > Opening(1)
             && self.links.get(&link).is_some_and(|link| link.hello.is_some() && link.report.is_none())
-            && self.vets(cx, link)
+            && self.expects_copies(cx, link)
     }
 
     /// Challenges the predecessor of a waiting peer, directly and through the seats that report it. The peer's next
@@ -70,16 +64,10 @@ impl Peers {
         }
         for (witness, report) in self.reports() {
             if report.linked.iter().any(|run| precedes(run.claim, successor.claim)) {
-                self.send_challenge(&mut cx.outbox, witness, successor);
+                cx.outbox.send(&[witness], &Message::Challenge { successor });
             }
         }
         self.handle_challenge(cx, membership, link, successor);
-    }
-
-    fn send_challenge(&self, outbox: &mut Outbox, link: LinkId, successor: Run) {
-        if self.speaks(link, HAS_CONFLICTS) {
-            outbox.send(&[link], &Message::Challenge { successor });
-        }
     }
 
     /// Answers a challenge, or passes it on to the predecessor. A link on which that has missed two pings is stale.
@@ -102,7 +90,7 @@ impl Peers {
             if cx.now >= link.heard.saturating_add(silence) {
                 self.close(cx, membership, name, CloseReason::restarted());
             } else {
-                self.send_challenge(&mut cx.outbox, name, successor);
+                cx.outbox.send(&[name], &Message::Challenge { successor });
             }
         }
     }

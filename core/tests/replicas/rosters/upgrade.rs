@@ -1,7 +1,7 @@
 //! Peers of older protocol versions, and stores of older record formats. `node/tests` and
 //! `tests/e2e/cluster/released` open real stores.
 
-use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
+use paxoskv_core::wire::Message;
 
 use crate::rules::{greet, needs, sent_by};
 use paxoskv_support::stepped::{World, key, put};
@@ -52,7 +52,7 @@ fn an_older_store_gets_the_current_format_with_its_first_change() {
 
 #[test]
 fn an_older_peer_is_refused_with_the_steps_to_take() {
-    for (newest, has_seat) in [(6, true), (7, true), (8, true), (9, true), (9, false)] {
+    for (newest, has_seat) in [(6, true), (9, true), (10, true), (10, false)] {
         let mut world = World::new();
         let sent = sent_by(&mut world, 1, |world| {
             greet(world, 1, |hello| {
@@ -62,19 +62,18 @@ fn an_older_peer_is_refused_with_the_steps_to_take() {
         });
         let Some(Message::Refuse { reason }) = sent.last() else { panic!("no refusal: {sent:?}") };
         assert!(reason.starts_with(&format!("protocol versions differ: {newest} and 11")), "{reason}");
-        assert!(reason.contains("each release up to 50c40b7e"), "{reason}");
+        assert!(reason.contains("to 0.1.2 first"), "{reason}");
         assert!(!world.are_linked(1, 4) && format!("{:?}", world.closed).contains(reason));
         assert_eq!(world.put_number(1, "key", 1), Some((1, true)), "the cluster continues");
     }
 }
 
 #[test]
-fn a_client_of_version_10_links_and_may_combine_swaps() {
+fn a_peer_of_0_1_2_links() {
     let mut world = World::new();
     let sent = sent_by(&mut world, 1, |world| {
-        greet(world, 1, |hello| (hello.protocol, hello.newest, hello.claim) = (9, 10, None));
-        world.frame(4, 1, write_frame(&[Message::Request { number: 1, op: Op::Combine {}, patience: None }]));
+        greet(world, 1, |hello| (hello.protocol, hello.newest, hello.claim) = (10, 11, None));
     });
-    assert!(matches!(&sent[0], Message::Hello { hello } if hello.protocol == 10), "it refuses any later one");
-    assert!(sent.contains(&Message::Response { number: 1, outcome: Outcome::Ended {} }), "{sent:?}");
+    assert!(matches!(&sent[0], Message::Hello { hello } if hello.protocol == 11), "it refuses any later one");
+    assert!(world.are_linked(1, 4));
 }

@@ -140,8 +140,8 @@ impl Announced {
     }
 }
 
-pub(in crate::replica::health) fn release(limits: &Limits) -> Release {
-    limits.settings.get(COMPARED.len()).map_or(Release::SILENT, |number| Release(*number))
+pub(in crate::replica::health) fn release(limits: &Limits) -> Option<Release> {
+    limits.settings.get(COMPARED.len()).copied().map(Release)
 }
 
 pub(super) fn find(seats: &[Store<'_>], findings: &mut Vec<Finding>) {
@@ -155,7 +155,7 @@ pub(super) fn find(seats: &[Store<'_>], findings: &mut Vec<Finding>) {
             findings.push(Finding::new("settings", severity, causes, text));
         }
     }
-    if let Some(values) = difference(seats, &|store| Some(release(store.limits?).to_string())) {
+    if let Some(values) = difference(seats, &|store| Some(release(store.limits?)?.to_string())) {
         let text = format!("the release is {values}so the cluster is mixed: upgrade all seats");
         findings.push(Finding::new("releases", Severity::Warning, None, text));
     }
