@@ -113,13 +113,14 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("forward", Message::Forward { register: register.clone(), entry: entry.clone() }),
         ("pull", Message::Pull { after: 17 }),
         (
-            "learned",
-            Message::LearnedPage {
+            "page with ends",
+            Message::RevisedPage {
                 after: 17,
                 upto: 18,
                 more: false,
                 items: vec![decision],
                 ended: vec![ended],
+                revisions: vec![],
             },
         ),
         ("fetch", Message::Fetch { registers: vec![register.clone()] }),
@@ -219,7 +220,6 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
     let fail = |error| Message::Response { number: 8, outcome: Outcome::Failed { error } };
     let claim = Claim { seat: Seat::new(1).unwrap(), store: StoreId([4; 16]), opening: Opening(4) };
     vec![
-        ("swaps enabled", Message::SwapsEnabled {}),
         ("prepare revision", Message::PrepareRevision { query, register: register(), ballot, base }),
         ("accept revision", Message::Accept { query, register: register(), ballot, entry: next }),
         (
@@ -238,8 +238,6 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
         ("request open ttl session", request(open_ttl_session())),
         ("response write once", fail(Error::WriteOnce)),
         ("response unsupported", fail(Error::Unsupported { why: "no".into() })),
-        ("contended", Message::Contended { id: register().id, revision: 9 }),
-        ("older seats", Message::OlderSeats { stores: vec![StoreId([4; 16])] }),
         ("quotas", Message::Quotas { quotas: vec![Quota { claim, bytes: 9 }], size: 7 }),
         ("response store full", fail(Error::StoreFull { size: 7, quota: 9 })),
         ("held", Message::Held { number: 9 }),
@@ -327,7 +325,6 @@ fn busy_key_messages() -> Vec<(&'static str, Message)> {
         ("request set", Message::Request { number: 1, op: set, patience: None }),
         ("response offer", Message::Response { number: 1, outcome: offer }),
         ("request update", Message::Request { number: 1, op, patience: None }),
-        ("request combine", Message::Request { number: 1, op: Op::Combine {}, patience: None }),
     ]
 }
 

@@ -5,9 +5,7 @@ use super::{
     Undecided,
 };
 use crate::paxos::{AcceptorState, QueryId};
-use crate::types::{
-    Ballot, Entry, Epoch, Generation, Incarnation, KeyId, Lease, Register, Seat, SessionId, StoreId,
-};
+use crate::types::{Ballot, Entry, Epoch, Generation, Incarnation, KeyId, Lease, Register, Seat, SessionId};
 
 /// One message from one node to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -216,19 +214,6 @@ pub enum Message {
         /// The sender's latest change number. Its changes up to here include the decisions for the receiver's keys.
         learned: u64,
     },
-    /// A [`RevisedPage`](Self::RevisedPage) without revisions. No supported version sends it.
-    LearnedPage {
-        /// The `after` of the Pull.
-        after: u64,
-        /// The last change number that this page covers.
-        upto: u64,
-        /// Whether more pages follow.
-        more: bool,
-        /// Decided registers.
-        items: Vec<Decision>,
-        /// Changed pages of the bitmap of ended leases.
-        ended: Vec<EndedLeases>,
-    },
     /// Requests the chosen entries of some registers.
     Fetch {
         /// The registers.
@@ -390,13 +375,6 @@ pub enum Message {
         /// The result.
         outcome: Outcome,
     },
-    /// The sender's store has enabled swaps. No supported version sends it.
-    SwapsEnabled {},
-    /// Keeps a seat from enabling swaps. No supported version sends it.
-    OlderSeats {
-        /// The stores that were last seen with a release without swaps.
-        stores: Vec<StoreId>,
-    },
     /// Requests a page of a seat's timers of TTL sessions.
     AskTimers {
         /// Only sessions after this one.
@@ -476,13 +454,6 @@ pub enum Message {
         id: KeyId,
         /// The client's place.
         reservation: super::reservation::Reservation,
-    },
-    /// A swap has lost. No supported version sends it.
-    Contended {
-        /// The key.
-        id: KeyId,
-        /// The revision against which the swap lost.
-        revision: u64,
     },
     /// A request of the sender is late, so the receiver should look for slow seats.
     Probe {},

@@ -158,8 +158,6 @@ pub enum Op {
         /// How many of the first skipped revisions are for the offer that the lane's previous swap got.
         spare: u16,
     },
-    /// Asks whether updates may skip revisions. [`Outcome::Ended`] allows it, as every supported version does.
-    Combine {},
     /// Like [`Watch`](Self::Watch), but also returns for a later revision of the same entry.
     WatchRevision {
         /// The key.
@@ -288,7 +286,7 @@ wire_enum!(Op, "an operation" {
     15 => Attached { session, after },
     110 => Names { count },
     170 => Update { id, expected, value, request, is_retry, skipped },
-    171 => Combine {},
+    // 171 was in use, and is reserved.
     172 => Set { id, expected, value, request, is_retry, skipped, spare },
     200 => List { bucket, prefix, after, synced, waits },
     201 => Range { bucket, first, last, syncs },

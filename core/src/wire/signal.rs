@@ -5,8 +5,6 @@ use crate::types::{Effect, Error, Generation};
 
 #[derive(Clone, Copy)]
 pub(crate) enum Signal {
-    /// The answer "yes" to [`Op::Combine`](super::Op::Combine).
-    MayCombine,
     /// This seat has not executed the request, so the sender is to repeat it under a new number.
     SendAgain,
     /// The quota refuses a swap, but an earlier copy of it may still win.
@@ -16,9 +14,8 @@ pub(crate) enum Signal {
 impl From<Signal> for Outcome {
     fn from(signal: Signal) -> Self {
         match signal {
-            Signal::MayCombine => Self::Ended {},
             Signal::SendAgain => Self::Moved { generation: Generation(0) },
-            // The handle reports this as a timeout. Version 10 can take a real one to mean "never proposed".
+            // The handle reports this as a timeout.
             Signal::RefusedButMayWin => Self::Failed {
                 error: Error::NoQuorum { connected: 0, quorum: 0, cluster_size: 0, effect: Effect::Unknown },
             },

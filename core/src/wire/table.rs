@@ -1,7 +1,8 @@
 //! Each message's handler, number, fields, sender and durability. A message without a row does not compile, and neither
 //! does one that its handler does not name.
 //!
-//! A number and the order of its fields never change once they are released.
+//! A number and the order of its fields never change once they are released. The numbers 21, 60, 64 and 65 were in use,
+//! and are reserved.
 
 use super::Message;
 use crate::codec::wire_enum;
@@ -146,26 +147,20 @@ table! {
         181 => RelayedWaiting { seat, id, oldest }: Seat, AtOnce;
         170 => Queued { id, reservation }: Seat, AtOnce;
     }
-    retired {
-        21 => LearnedPage { after, upto, more, items, ended }: Seat, WhenDurable;
-        60 => SwapsEnabled {}: Seat, AtOnce;
-        65 => OlderSeats { stores }: Seat, AtOnce;
-        64 => Contended { id, revision }: Seat, AtOnce;
-    }
 }
 
 /// The messages of the other handlers. With this pattern in place of `_`, a handler has to name each of its own.
 macro_rules! outside {
     (@ $($other:ident)*) => { $($crate::wire::group!($other))|* };
-    (handshake) => { outside!(@ peer register decision reply poll liveness transfer queue retired) };
-    (peer) => { outside!(@ handshake register decision reply poll liveness transfer queue retired) };
-    (register) => { outside!(@ handshake peer decision reply poll liveness transfer queue retired) };
-    (decision) => { outside!(@ handshake peer register reply poll liveness transfer queue retired) };
-    (reply) => { outside!(@ handshake peer register decision poll liveness transfer queue retired) };
-    (poll) => { outside!(@ handshake peer register decision reply liveness transfer queue retired) };
-    (liveness) => { outside!(@ handshake peer register decision reply poll transfer queue retired) };
-    (transfer) => { outside!(@ handshake peer register decision reply poll liveness queue retired) };
-    (queue) => { outside!(@ handshake peer register decision reply poll liveness transfer retired) };
+    (handshake) => { outside!(@ peer register decision reply poll liveness transfer queue) };
+    (peer) => { outside!(@ handshake register decision reply poll liveness transfer queue) };
+    (register) => { outside!(@ handshake peer decision reply poll liveness transfer queue) };
+    (decision) => { outside!(@ handshake peer register reply poll liveness transfer queue) };
+    (reply) => { outside!(@ handshake peer register decision poll liveness transfer queue) };
+    (poll) => { outside!(@ handshake peer register decision reply liveness transfer queue) };
+    (liveness) => { outside!(@ handshake peer register decision reply poll transfer queue) };
+    (transfer) => { outside!(@ handshake peer register decision reply poll liveness queue) };
+    (queue) => { outside!(@ handshake peer register decision reply poll liveness transfer) };
 }
 
 pub(crate) use {group, outside};

@@ -67,7 +67,7 @@ pub(super) fn profile(op: &Op) -> Profile<'_> {
         Op::Get { .. } | Op::List { .. } | Op::Range { .. } | Op::Attached { .. } => {
             (Quorum, AnySeat, Always)
         }
-        Op::Clock {} | Op::Combine {} => (Quorum, AnySeat, Always),
+        Op::Clock {} => (Quorum, AnySeat, Always),
         // Names come from one seat, so that they rise.
         Op::Names { .. } => (Quorum, SameSeat, Always),
         // That seat learns of the end first, and reports it together with the answer to the release.

@@ -237,7 +237,6 @@ impl Requests {
             Op::Backup { number: None, .. } => Ok(Action::Backup),
             // `dispatch` answers some of these, and the others are only for this node's own handle.
             Op::Status {}
-            | Op::Combine {}
             | Op::Guess { .. }
             | Op::LeaveNotice {}
             | Op::StoreStatus { .. }

@@ -88,9 +88,6 @@ impl Replica {
         if self.answer_by_health(&request) {
             return;
         }
-        if let Op::Combine {} = request.op {
-            return client::respond(&mut self.cx.outbox, request.origin, Signal::MayCombine.into());
-        }
         if let Op::Guess { id } = request.op {
             let outcome = match (client::peek(self.registers.records(), &id), request.origin) {
                 (known, _) if self.may_guess() => known,

@@ -49,7 +49,6 @@ impl Replica {
             (group!(liveness), Some(link)) => self.handle_liveness(from.seat, link, message),
             (group!(transfer), Some(link)) => self.handle_transfer(from, link, message),
             (group!(queue), Some(link)) => self.handle_announcement(from.seat, link, message),
-            (group!(retired), _) => {}
             // Only a faulty promise makes this seat propose a revision that its own acceptor has to fetch.
             (_, None) if matches!(*message, Message::Fetch { .. }) => {}
             // A seat never sends the others to itself.

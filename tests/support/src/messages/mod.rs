@@ -136,9 +136,6 @@ fn votes() -> impl Strategy<Value = Message> {
         (register(), entry()).prop_map(|(register, entry)| Message::Chosen { register, entry }),
         (register(), entry()).prop_map(|(register, entry)| Message::Forward { register, entry }),
         number().prop_map(|after| Message::Pull { after }),
-        (number(), number(), any::<bool>(), vec(decision(), 0..4), vec(ended(), 0..4)).prop_map(
-            |(after, upto, more, items, ended)| Message::LearnedPage { after, upto, more, items, ended }
-        ),
         vec(register(), 0..4).prop_map(|registers| Message::Fetch { registers }),
         Just(Message::AskState {}),
         (number(), any::<u32>()).prop_map(|(number, part)| Message::AskStatePart { number, part }),

@@ -2,10 +2,10 @@
 
 use paxoskv_core::paxos::AcceptorState;
 use paxoskv_core::wire::{Message, Op, Reservation};
-use paxoskv_core::{KeyVersion, RequestId, Stamp, StoreId};
+use paxoskv_core::{KeyVersion, RequestId, Stamp};
 use proptest::arbitrary::any;
 use proptest::collection::vec;
-use proptest::strategy::{Just, Strategy};
+use proptest::strategy::Strategy;
 use proptest::{option, prop_oneof};
 
 use super::{ballot, decision, ended, entry, generation, id, key_id, number, query, register, value};
@@ -13,10 +13,7 @@ use super::{ballot, decision, ended, entry, generation, id, key_id, number, quer
 pub(super) fn messages() -> impl Strategy<Value = Message> {
     let lists = (vec(decision(), 0..4), vec(ended(), 0..4), vec(number(), 0..4));
     prop_oneof![
-        Just(Message::SwapsEnabled {}),
         (key_id(), reservation()).prop_map(|(id, reservation)| Message::Queued { id, reservation }),
-        vec(id().prop_map(StoreId), 0..4).prop_map(|stores| Message::OlderSeats { stores }),
-        (key_id(), number()).prop_map(|(id, revision)| Message::Contended { id, revision }),
         (query(), register(), ballot(), entry()).prop_map(|(query, register, ballot, base)| {
             Message::PrepareRevision { query, register, ballot, base }
         }),
@@ -63,7 +60,6 @@ pub(super) fn op() -> impl Strategy<Value = Op> {
                 skipped
             }
         ),
-        Just(Op::Combine {}),
         (key_id(), version()).prop_map(|(id, after)| Op::WatchRevision { id, after }),
     ]
 }

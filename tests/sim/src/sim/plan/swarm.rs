@@ -19,7 +19,7 @@ pub enum Class {
     ReadReply,
     /// An Accept in round 0, which leaves before its sender's own vote is durable.
     FastProposal,
-    /// Any other Accept, Forward, Contended and Queued.
+    /// Any other Accept, Forward and Queued.
     Proposal,
     /// Accepted, and shared votes.
     Vote,
@@ -77,11 +77,11 @@ impl Class {
             M::Accept { ballot, .. } if ballot.round == Round(0) => Self::FastProposal,
             M::Waiting { .. } | M::RelayedWaiting { .. } => Self::Request,
             M::Accepted { .. } | M::ShareVote { .. } | M::Voted { .. } => Self::Vote,
-            M::Accept { .. } | M::Forward { .. } | M::Contended { .. } | M::Queued { .. } => Self::Proposal,
+            M::Accept { .. } | M::Forward { .. } | M::Queued { .. } => Self::Proposal,
             M::Decided { .. } | M::DecidedRevision { .. } | M::Chosen { .. } | M::Stale { .. } => {
                 Self::Decision
             }
-            M::Pull { .. } | M::LearnedPage { .. } | M::RevisedPage { .. } | M::Fetch { .. } => Self::CatchUp,
+            M::Pull { .. } | M::RevisedPage { .. } | M::Fetch { .. } => Self::CatchUp,
             M::Fence { .. } | M::Fenced { .. } => Self::Fence,
             M::Pause { .. } | M::Paused { .. } | M::Bind { .. } => Self::Pause,
             M::Heartbeat { .. } | M::HeartbeatAck { .. } | M::Left { .. } => Self::Lease,
