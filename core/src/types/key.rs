@@ -271,7 +271,7 @@ impl KeyId {
     /// Whether compaction may remove the key while it is vacant. The cluster's own registers are never vacant, and for
     /// some keys of the recipes it matters that they have never been written.
     ///
-    /// All seats must agree on this, so it can only change for keys that the previous release never sees.
+    /// All seats must agree on this, so it can change only for keys that no supported release has.
     pub(crate) fn is_forgettable(&self) -> bool {
         let is_text = || self.key().first().is_some_and(|head| head >> 5 == 3);
         !self.is_system()

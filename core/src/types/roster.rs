@@ -92,7 +92,7 @@ pub struct NextRoster {
 }
 
 impl Wire for NextRoster {
-    /// Omits a floor of 0, so that releases without compaction can read the roster.
+    /// Omits a floor of 0, so that a stored roster keeps its bytes.
     fn write(&self, w: &mut Writer) {
         let names_floor = self.floor > Generation(0);
         w.array(3 + usize::from(names_floor));

@@ -11,7 +11,7 @@ use crate::codec::{Hex, Reader, decode, encode, wire_struct};
 /// The shortest and the longest TTL.
 pub(crate) const TTLS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(24 * 3_600);
 
-/// Intents are names, because seats of every release accept and compact those, and nothing lists them.
+/// Intents are names, because seats compact those, and nothing lists them.
 pub(crate) const INTENT_BUCKET: &str = "$name";
 
 /// The start of an intent's name. The hash of its claim's key and its latch follow, in hexadecimal.

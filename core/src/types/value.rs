@@ -158,7 +158,7 @@ pub struct Entry {
 }
 
 impl Wire for Entry {
-    /// Omits a missing stamp, so that releases without swaps can read write-once entries.
+    /// Omits a missing stamp, so that a stored write-once entry keeps its bytes.
     fn write(&self, w: &mut Writer) {
         let (stamp, skipped) = (self.stamp(), self.skipped());
         w.array(3 + usize::from(stamp.is_some()) + usize::from(skipped > 0));

@@ -1,6 +1,6 @@
 //! What a seat needs to continue a listing.
 //!
-//! It travels as the `synced` of [`Outcome::List`](super::Outcome::List). Clients of every version route by its node
+//! It travels as the `synced` of [`Outcome::List`](super::Outcome::List). Clients route by its node
 //! and return it unchanged, and any process but its issuer syncs again. So only the issuer reads its boot number.
 
 use crate::types::Incarnation;

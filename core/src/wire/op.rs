@@ -34,7 +34,7 @@ pub enum Op {
         id: KeyId,
     },
     /// Like [`Peek`](Self::Peek), for a write that is to follow. A seat that may be far behind answers that the key is
-    /// absent, as do seats before 0.1.2. But if it has an entry, it reads the key for an observer.
+    /// absent. But if it has an entry, it reads the key for an observer.
     Guess {
         /// The key.
         id: KeyId,

@@ -1,11 +1,12 @@
 //! What a seat needs to continue a prefix watch.
 //!
 //! It travels as a [`Cursor`], whose boot number has spare bits. Clients route by its node, and start their listing
-//! again when its incarnation changes. Those of version 10 also read [`SYNCED`].
+//! again when its incarnation changes.
 
 use super::Cursor;
 use crate::types::Incarnation;
 
+/// Marks the cursors of a listing that began with a sync.
 const SYNCED: u64 = 1 << 47;
 const DELETIONS_SHIFT: u32 = 48;
 

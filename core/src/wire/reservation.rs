@@ -6,7 +6,7 @@ use crate::types::{RequestId, Seat};
 /// The place of a swap in the queue of a busy key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reservation {
-    /// Lower numbers go first. Since version 10, this is the [time](super::Arrival::time) of its arrival.
+    /// Lower numbers go first. This is the [time](super::Arrival::time) of its arrival.
     pub number: u64,
     /// The client's pending swap. The place ends when this swap wins, or a later one of its lane.
     pub swap: RequestId,

@@ -43,7 +43,7 @@ struct Stored {
     /// The number of the last change at the Unix time `marked_ms`.
     mark: u64,
     marked_ms: u64,
-    /// Unused. It is part of the stored format, which the previous release must be able to read.
+    /// Unused. It is part of the stored format.
     capable: Vec<StoreId>,
 }
 

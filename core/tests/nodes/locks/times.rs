@@ -128,7 +128,7 @@ fn a_holder_keeps_its_lock_while_the_times_are_lowered() {
 
 /// Such seats announce nothing to observers, and do not remember their times when they restart.
 #[test]
-fn a_client_does_not_follow_seats_of_the_previous_release() {
+fn a_client_does_not_follow_seats_of_0_1_1() {
     let mut site = with_long_times();
     site.lose(|message| matches!(message, Message::Limits { .. }));
     restart_with(&mut site, OBSERVER, Settings::default());
@@ -173,7 +173,7 @@ fn a_seat_that_is_down_keeps_its_shorter_time_until_it_leaves_the_roster() {
     assert!(uses_long_times(&mut site, OBSERVER));
 }
 
-/// Seat 2 comes back like a seat of the previous release, and forms a quorum with seat 1.
+/// Seat 2 comes back without a record of its grace, and forms a quorum with seat 1.
 #[test]
 fn a_holder_uses_the_shortest_time_of_all_seats() {
     let mut site = with_long_times();

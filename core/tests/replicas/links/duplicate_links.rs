@@ -65,7 +65,7 @@ fn the_direct_link_is_kept() {
     }
 }
 
-/// An earlier release, or a custom transport, reports no link as relayed.
+/// A custom transport may report no link as relayed.
 #[test]
 fn one_link_is_kept_even_if_the_nodes_disagree_about_relays() {
     let views: [&[LinkId]; 4] = [&[], &LINKS[..1], &LINKS[1..], &LINKS];

@@ -274,7 +274,7 @@ impl Store {
         self.meta.cluster_size > 0 || self.voted_in > Epoch(0) || self.seen(self.meta.store) > 0
     }
 
-    /// Marks a spare's first complete catch-up as progress with its own store, which older releases ignore.
+    /// Marks a spare's first complete catch-up as progress with its own store.
     pub(crate) fn record_copy(&mut self, now: Duration) {
         if !self.has_copy() {
             self.see(now, self.meta.store, UNDATED_COPY);
