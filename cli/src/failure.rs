@@ -104,7 +104,7 @@ impl From<Error> for Failure {
         let exit = match &error {
             Error::NoQuorum { .. } | Error::Timeout { .. } => Exit::Unavailable,
             Error::LeaseEnded => Exit::LeaseEnded,
-            Error::TooLarge { .. } | Error::InvalidArgument { .. } => Exit::Usage,
+            Error::TooLarge { .. } | Error::InvalidArgument { .. } | Error::Undecodable { .. } => Exit::Usage,
             _ => Exit::Error,
         };
         let message = match &error {

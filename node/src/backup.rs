@@ -250,14 +250,8 @@ mod tests {
     }
 
     fn backup() -> Vec<u8> {
-        let status = Status {
-            cluster: "test".into(),
-            cluster_size: 3,
-            quorum: true,
-            epoch: Epoch(2),
-            seats: Vec::new(),
-            observers: 0,
-        };
+        let mut status = Status::new("test", 3, Vec::new());
+        (status.quorum, status.epoch) = (true, Epoch(2));
         let mut writer = BackupWriter::new(Vec::new(), status).unwrap();
         (0..2_000).for_each(|n| writer.add(key(n)).unwrap());
         writer.finish().unwrap()

@@ -49,12 +49,13 @@ impl Nodes {
             sockets: sockets.map(|sockets| if is_seated { sockets.wait_at_relays() } else { sockets }),
             #[cfg(feature = "libp2p")]
             libp2p: read::<paxoskv_transport_libp2p::address::Address>(setup, "libp2p", &mut addresses)?
-                .then(|| paxoskv_transport_libp2p::Libp2pConfig {
-                    cluster: Some(cluster.to_owned()),
-                    secret,
-                    link: paxoskv_links::LinkSettings::default().with_max_frame(settings.max_frame),
-                    wait_at_relays: is_seated,
-                    ..Default::default()
+                .then(|| {
+                    let mut config = paxoskv_transport_libp2p::Libp2pConfig::default();
+                    config.cluster = Some(cluster.to_owned());
+                    config.secret = secret;
+                    config.link = config.link.with_max_frame(settings.max_frame);
+                    config.wait_at_relays = is_seated;
+                    config
                 }),
             addresses,
         })

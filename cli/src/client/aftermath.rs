@@ -17,7 +17,7 @@ pub(super) async fn of_new_seats(cluster: &Cluster) {
 }
 
 pub(super) async fn of_backup(cluster: &Cluster) {
-    if let Ok(Ok(Some(health))) = tokio::time::timeout(TIMEOUT, cluster.health(false)).await
+    if let Ok(Ok(health)) = tokio::time::timeout(TIMEOUT, cluster.health(false)).await
         && let Some(other) = health.comparisons.iter().find(|other| other.differing > 0)
     {
         warn(format!(

@@ -231,8 +231,8 @@ async fn status(cluster: &Cluster, args: &StatusArgs, deadline: Deadline) -> Res
     let vacant = tokio::time::timeout(VACANT_KEYS_TIMEOUT, vacant).await.unwrap_or_default();
     let usage = tokio::time::timeout(VACANT_KEYS_TIMEOUT, cluster.usage());
     let (usage, releases) = tokio::join!(usage, releases(cluster));
-    let usage = usage.ok().and_then(Result::ok).flatten();
-    let health = async { cluster.health(false).await.unwrap_or_default() };
+    let usage = usage.ok().and_then(Result::ok);
+    let health = async { cluster.health(false).await.ok() };
     let health =
         tokio::time::timeout(deadline.left().unwrap_or(Duration::MAX), health).await.unwrap_or_default();
     let warnings = tokio::time::timeout(deadline.left().unwrap_or(Duration::MAX), cluster.warnings()).await;

@@ -156,7 +156,6 @@ fn next_size(status: &Status, target: u8) -> Option<u8> {
 
 #[cfg(test)]
 mod tests {
-    use paxoskv::admin::Epoch;
 
     use super::*;
 
@@ -179,16 +178,12 @@ mod tests {
         let grows = |size: u32, waiting: u8, target| {
             let seat = |n: u8| {
                 let state = if u32::from(n) <= size { SeatState::Connected } else { SeatState::Waiting };
-                SeatStatus { seat: Seat::new(n).unwrap(), state, store: None, since: None, copied: Some(100) }
+                let mut status = SeatStatus::new(Seat::new(n).unwrap(), state);
+                status.copied = Some(100);
+                status
             };
-            let status = Status {
-                cluster: String::new(),
-                cluster_size: size,
-                quorum: true,
-                epoch: Epoch(0),
-                seats: (1..=size as u8 + waiting).map(seat).collect(),
-                observers: 0,
-            };
+            let mut status = Status::new("", size, (1..=size as u8 + waiting).map(seat).collect());
+            status.quorum = true;
             next_size(&status, target)
         };
         assert_eq!([0, 1, 2].map(|waiting| grows(1, waiting, 3)), [None, None, Some(3)]);

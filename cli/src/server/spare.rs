@@ -213,23 +213,14 @@ fn has_seat(status: &Status) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use paxoskv::admin::Epoch;
 
     use super::*;
 
     #[test]
     fn stands_in_for_lost_seats_in_turn() {
         let seat = |n| Seat::new(n).unwrap();
-        let status = |states: [SeatState; 3]| Status {
-            cluster: String::new(),
-            cluster_size: 3,
-            quorum: false,
-            epoch: Epoch(0),
-            seats: (1..)
-                .zip(states)
-                .map(|(n, state)| SeatStatus { seat: seat(n), state, store: None, since: None, copied: None })
-                .collect(),
-            observers: 0,
+        let status = |states: [SeatState; 3]| {
+            Status::new("", 3, (1..).zip(states).map(|(n, state)| SeatStatus::new(seat(n), state)).collect())
         };
         let next = |states, last, stands_in| {
             let auto_replace = Some(Duration::from_secs(10));

@@ -145,7 +145,7 @@ impl From<BadPass> for Problem {
 impl From<Error> for Problem {
     fn from(error: Error) -> Self {
         let status = match &error {
-            Error::InvalidArgument { .. } => StatusCode::BAD_REQUEST,
+            Error::InvalidArgument { .. } | Error::Undecodable { .. } => StatusCode::BAD_REQUEST,
             Error::TooLarge { .. } => StatusCode::PAYLOAD_TOO_LARGE,
             Error::LeaseEnded | Error::WriteOnce => StatusCode::CONFLICT,
             Error::Overloaded { .. } => StatusCode::TOO_MANY_REQUESTS,

@@ -111,6 +111,7 @@ pub fn native(cluster: impl Into<String>) -> NativeBuilder {
         has_settings: false,
         default_timeout: None,
         keeps_session_times: false,
+        is_in_instance: false,
         #[cfg(feature = "_ws")]
         routes: Router::new(),
         #[cfg(feature = "_http")]
@@ -178,6 +179,7 @@ pub struct NativeBuilder {
     has_settings: bool,
     default_timeout: Option<Duration>,
     keeps_session_times: bool,
+    is_in_instance: bool,
     #[cfg(feature = "_ws")]
     routes: Router,
     #[cfg(feature = "_http")]

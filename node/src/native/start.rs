@@ -69,6 +69,9 @@ impl NativeBuilder {
         if let Some(timeout) = self.default_timeout {
             builder = builder.default_timeout(timeout);
         }
+        if self.is_in_instance {
+            builder = builder.managed_by(paxoskv_core::Manager::Instance);
+        }
         if self.spare {
             builder = builder.spare();
         }

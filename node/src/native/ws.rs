@@ -6,8 +6,8 @@ use axum::Router;
 use paxoskv_core::Seat;
 #[cfg(doc)]
 use paxoskv_core::Settings;
+use paxoskv_transport_ws::Tls;
 use paxoskv_transport_ws::address::Address;
-use paxoskv_transport_ws::{Tls, WsConfig};
 use tokio::net::TcpListener;
 use tracing::Instrument;
 

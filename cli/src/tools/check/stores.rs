@@ -27,7 +27,7 @@ pub(super) struct Client<'a> {
     pub(super) limit: Duration,
 }
 
-/// A seat's answer. WebAssembly seats and those of older releases give none.
+/// A seat's answer.
 struct Report {
     health: Health,
     /// The seats that it sees as up.
@@ -88,7 +88,7 @@ impl Client<'_> {
     async fn compare(&self, cluster: &Cluster) -> Option<Report> {
         let status = cluster.status().timeout(self.limit).await.ok()?;
         let ask = async |compare| timeout(self.limit, cluster.health(compare)).await.ok()?.ok();
-        let mut health = ask(true).await??;
+        let mut health = ask(true).await?;
         let up: Vec<Seat> = status.seats.iter().filter(|one| one.is_up()).map(|one| one.seat).collect();
         let outstanding = |health: &Health| -> Vec<u64> {
             let votes = |seat| !health.not_voting.contains(&seat) && up.contains(&seat);
@@ -98,7 +98,7 @@ impl Client<'_> {
         let mut advanced = Instant::now();
         while !outstanding(&health).is_empty() && advanced.elapsed() < self.limit * PATIENCE {
             sleep(POLL_INTERVAL).await;
-            if let Some(next) = ask(false).await.flatten().filter(|next| next.seat == health.seat) {
+            if let Some(next) = ask(false).await.filter(|next| next.seat == health.seat) {
                 if outstanding(&next) != outstanding(&health) {
                     advanced = Instant::now();
                 }
@@ -109,7 +109,7 @@ impl Client<'_> {
     }
 }
 
-/// Whether `one` should have reported a comparison with `other`. It starts none with a seat of an older release.
+/// Whether `one` should have reported a comparison with `other`. It starts none with a seat that does not answer.
 fn is_expected(reports: &[Report], one: Seat, other: Seat) -> bool {
     let of = |seat| reports.iter().find(|report| report.health.seat == seat);
     of(one).is_some_and(|Report { health, up }| {

@@ -54,12 +54,12 @@ pub(super) async fn check(State(served): State<Served>, rights: Rights) -> Resul
         cluster.findings(TIMEOUT),
     );
     let (releases, counters) = (releases.unwrap_or_default(), cluster.counters());
-    let health = health.ok().and_then(Result::ok).flatten();
+    let health = health.ok().and_then(Result::ok);
 
     let mut findings = vec![of_seats(&status)];
     findings.extend(of_limits(limits.unwrap_or_default()));
     findings.extend(of_clocks(counters.clock_skew));
-    let mut report = objects::status_with_usage(&status, usage.ok().and_then(Result::ok).flatten());
+    let mut report = objects::status_with_usage(&status, usage.ok().and_then(Result::ok));
     if let Some(health) = &health {
         objects::add_health(&mut report, health);
         findings.extend(of_votes(health).chain(of_entries(health, &status)));

@@ -25,9 +25,9 @@ pub(super) async fn status(State(served): State<Served>, rights: Rights) -> Resu
     let usage = timeout(REPORT_TIMEOUT, served.cluster.usage());
     let (usage, releases) =
         join(usage, served.cluster.releases().timeout(REPORT_TIMEOUT).into_future()).await;
-    let mut status = objects::status_with_usage(&view, usage.ok().and_then(Result::ok).flatten());
+    let mut status = objects::status_with_usage(&view, usage.ok().and_then(Result::ok));
     objects::add_versions(&mut status, &view, &releases.unwrap_or_default());
-    if let Ok(Ok(Some(health))) = timeout(within(None), served.cluster.health(false)).await {
+    if let Ok(Ok(health)) = timeout(within(None), served.cluster.health(false)).await {
         objects::add_health(&mut status, &health);
     }
     if let Ok(Ok(warnings)) = timeout(within(None), served.cluster.warnings()).await {

@@ -125,7 +125,7 @@ pub fn sessions(held: impl IntoIterator<Item = (&'static str, Listed)>) -> Vec<J
 /// Formats a held entry, with its name under the member `kind`.
 #[cfg(feature = "_http")]
 fn holds(kind: &str, held: &Listed) -> Json {
-    let Listed { key, found } = held;
+    let Listed { key, found, .. } = held;
     let (name, value) = (Json::from_cbor(key.cbor()), Json::from_cbor(found.cbor()));
     let mut object = object!({ kind: name, "value": value, "token": found.generation().0 });
     if let Some(since) = found.held_since().and_then(|since| UNIX_EPOCH.checked_add(since)) {

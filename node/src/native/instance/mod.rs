@@ -28,7 +28,7 @@ use std::sync::Arc;
 use paxoskv_core::instance::{self, Plan, Record, State};
 use paxoskv_core::{Cluster, Error, Seat, Settings, storage};
 use paxoskv_transport_ws::peers::split;
-use paxoskv_transport_ws::{Server, Tls, WsConfig, WsTransport};
+use paxoskv_transport_ws::{Server, Tls, WsTransport};
 use tokio::net::TcpListener;
 use tracing::Instrument;
 
@@ -158,6 +158,7 @@ impl NativeBuilder {
             links: self.links.clone(),
             settings: self.settings.clone(),
             by_ws: self.by_ws,
+            is_in_instance: true,
             #[cfg(feature = "libp2p")]
             libp2p: self.libp2p.without_options(),
             #[cfg(feature = "_http")]

@@ -11,8 +11,8 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use paxoskv_core::transport::{Event, Transport};
 use paxoskv_harness::http::{Connection, Pending, ask, watch};
 use paxoskv_harness::processes::{Arguments, Cluster, Process, until};
+use paxoskv_links::Preface;
 use paxoskv_links::testing::{Observed, PATIENCE, quick_retries};
-use paxoskv_links::{LinkSettings, Preface};
 use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport};
 use tokio_tungstenite::tungstenite;
 

@@ -15,7 +15,7 @@ use paxoskv_core::wire::{Message, Op, read_frame, write_frame};
 use paxoskv_core::{Bucket, Entry, Key, KeyId, NodeId, RequestId, Transport, Value};
 use paxoskv_harness::processes::{Cluster, PATIENCE, Process};
 use paxoskv_support::messages::greeting;
-use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport, LinkSettings, Secret};
+use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport, Secret};
 use tokio::time::timeout;
 
 /// How often the process holds this in its memory. An allocator may have mapped a gigabyte that it does not use, so only pages

@@ -39,7 +39,7 @@ const LOCKS: [&str; 2] = ["vacant", "fresh"];
 /// Takes both locks in turn until it is stopped. Each holder logs its start and its end.
 fn contend(program: &Path, at: &str, name: &str, log: &Path, is_stopped: &AtomicBool) {
     for (turn, lock) in LOCKS.iter().cycle().take_while(|_| !is_stopped.load(Ordering::Relaxed)).enumerate() {
-        let is_shared = (turn + name.len()) % 3 != 0;
+        let is_shared = !(turn + name.len()).is_multiple_of(3);
         let line = format!("{lock} {is_shared} $PAXOSKV_FENCING_TOKEN {name} >> '{}'", log.display());
         let script = format!("echo start {line}; sleep 0.1; echo end {line}");
         let mut arguments = [&["lock", lock, "--at", at][..], &GRACE].concat();
