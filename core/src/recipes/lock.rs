@@ -58,9 +58,9 @@ impl Cluster {
     /// * One node's requests queue in the order of their calls, unless an earlier one takes over 2 s longer to arrive.
     ///
     /// A waiter goes to the back of the queue when its session is suspended, when the seat that has its request fails,
-    /// or when the lock is requested as shared for the first time. If the next waiter's seat stalls, a later waiter
-    /// gets the lock, and the stalled seat's waiters go next. While the link between two seats is down, their waiters
-    /// can overtake each other.
+    /// or when the lock is requested as shared for the first time. Those behind a stored writer of a lock with a marker
+    /// lose their order once. If the next waiter's seat stalls, a later waiter gets the lock, and the stalled seat's
+    /// waiters go next. While the link between two seats is down, their waiters can overtake each other.
     ///
     /// # Losing the lock
     ///

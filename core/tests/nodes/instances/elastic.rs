@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use paxoskv_core::Error;
 
-use super::deployment::{Deployment, LONG, addresses};
+use super::deployment::{Deployment, LONG, address, addresses};
 
 #[test]
 fn creation_seats_the_first_addresses_without_a_warning() {
@@ -82,14 +82,17 @@ fn spares_that_leave_are_not_seated_after_they_have_gone() {
 
 #[test]
 fn the_only_seat_waits_for_a_successor_that_is_starting() {
-    let mut deployment = Deployment::elastic(3);
-    deployment.remove(&[2, 3]);
-    deployment.site.load_time.set(Duration::from_secs(5));
-    deployment.start(2);
-    deployment.pass(0.1);
-    deployment.remove(&[1]);
-    deployment.wait_until_ready();
-    deployment.assert_nothing_lost();
+    for has_unreadable_report in [false, true] {
+        let mut deployment = Deployment::elastic(3);
+        deployment.remove(&[2, 3]);
+        deployment.site.load_time.set(Duration::from_secs(5));
+        deployment.site.outdated.borrow_mut().extend(has_unreadable_report.then(|| address(2)));
+        deployment.start(2);
+        deployment.pass(0.1);
+        deployment.remove(&[1]);
+        deployment.wait_until_ready();
+        deployment.assert_nothing_lost();
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::TryStreamExt;
 use paxoskv_core::recipes::{Lock, LockGuard};
-use paxoskv_core::wire::{Message, Op};
+use paxoskv_core::wire::{Message, Op, Turn};
 use paxoskv_core::{Cluster, Error, Generation, Listed, Session, SessionId};
 
 use super::old_client::Role::{self, Reader, Writer};
@@ -192,7 +192,7 @@ fn a_steal_that_is_refused_evicts_nobody_from_the_gate() {
 #[test]
 fn a_thief_also_evicts_a_writer_that_overtakes_its_counter() {
     let (mut site, holders, _) = stored(&[Writer]);
-    site.lose(|message| matches!(message, Message::Request { op: Op::Put { turn: Some(_), .. }, .. }));
+    site.lose(|message| matches!(message, Message::Request { op: Op::Put { turn: Some(Turn::First), .. }, .. }));
     let thief = site.begin(site.at(OBSERVER).lock("a").steal());
     site.pass(300);
     let (second, token) = site.old_holder(Writer);
