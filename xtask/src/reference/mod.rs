@@ -19,7 +19,7 @@ use crate::run::{all_errors, cargo, command, root, target};
 /// A source has an unexpected form, or the program does not build or run.
 pub fn rewrite(program: Option<PathBuf>) -> Result<(), String> {
     let build = || {
-        cargo(&["build", "--locked", "--package", "paxoskv"])?;
+        cargo(&["build", "--locked", "--package", "paxoskv-cli"])?;
         Ok(target().join("debug/paxoskv").with_extension(std::env::consts::EXE_EXTENSION))
     };
     let program = program.map_or_else(build, |path| std::path::absolute(path).map_err(|e| e.to_string()))?;
