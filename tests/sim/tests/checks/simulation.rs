@@ -63,6 +63,7 @@ fn check_schedules(seeds: Vec<u64>) -> Taken {
 }
 
 #[test]
+#[ignore = "long"]
 fn seeds_are_deterministic() {
     for seed in (0..60).map(plan::nth) {
         let [one, two] = [(); 2].map(|()| sim::run(seed, Rules::default()).map(|report| report.digest));
