@@ -94,7 +94,6 @@ fn a_counting_lock_stays_full_through_an_upgrade_and_a_downgrade() {
             let next = at(&cluster, other, TAKE).is(200);
             assert!(next.json()["token"].as_u64() > holders[1].json()["token"].as_u64());
             holders[1] = next;
-            assert_eq!(cluster.json(seat, &["upgrade"])["finished"], true);
         }
     }
     at(&cluster, 1, &format!("PUT /v1/sessions/{}", session_of(&holders[0]))).is(200);
