@@ -82,17 +82,14 @@ fn spares_that_leave_are_not_seated_after_they_have_gone() {
 
 #[test]
 fn the_only_seat_waits_for_a_successor_that_is_starting() {
-    for has_unreadable_report in [false, true] {
-        let mut deployment = Deployment::elastic(3);
-        deployment.remove(&[2, 3]);
-        deployment.site.load_time.set(Duration::from_secs(5));
-        deployment.site.outdated.borrow_mut().extend(has_unreadable_report.then(|| address(2)));
-        deployment.start(2);
-        deployment.pass(0.1);
-        deployment.remove(&[1]);
-        deployment.wait_until_ready();
-        deployment.assert_nothing_lost();
-    }
+    let mut deployment = Deployment::elastic(3);
+    deployment.remove(&[2, 3]);
+    deployment.site.load_time.set(Duration::from_secs(5));
+    deployment.start(2);
+    deployment.pass(0.1);
+    deployment.remove(&[1]);
+    deployment.wait_until_ready();
+    deployment.assert_nothing_lost();
 }
 
 #[test]
@@ -101,6 +98,22 @@ fn the_only_seat_reports_that_it_could_not_hand_over() {
     deployment.remove(&[3]);
     deployment.wait_until_ready();
     deployment.cut(1, 2);
+    deployment.terminate(1);
+    deployment.pass(30.0);
+    let result = deployment.running[&1].result.take();
+    assert!(matches!(&result, Some(Err(Error::Storage { why })) if why.contains("recover")), "{result:?}");
+}
+
+#[test]
+fn the_only_seat_is_not_the_last_beside_an_unreadable_report() {
+    let mut deployment = Deployment::elastic(3);
+    deployment.remove(&[2, 3]);
+    // The seat forgets that they were leaving.
+    deployment.pass(120.0);
+    deployment.site.load_time.set(LONG);
+    deployment.site.outdated.borrow_mut().insert(address(2));
+    deployment.start(2);
+    deployment.pass(0.1);
     deployment.terminate(1);
     deployment.pass(30.0);
     let result = deployment.running[&1].result.take();

@@ -192,7 +192,9 @@ fn a_steal_that_is_refused_evicts_nobody_from_the_gate() {
 #[test]
 fn a_thief_also_evicts_a_writer_that_overtakes_its_counter() {
     let (mut site, holders, _) = stored(&[Writer]);
-    site.lose(|message| matches!(message, Message::Request { op: Op::Put { turn: Some(Turn::First), .. }, .. }));
+    site.lose(|message| {
+        matches!(message, Message::Request { op: Op::Put { turn: Some(Turn::First), .. }, .. })
+    });
     let thief = site.begin(site.at(OBSERVER).lock("a").steal());
     site.pass(300);
     let (second, token) = site.old_holder(Writer);
