@@ -69,7 +69,7 @@ test("a key that contains itself ends the search", () => {
 const ENTRIES = {
   "paxoskv, /ws and /libp2p": `
     const { Cluster } = await import("./member/cluster.js");
-    const cluster = new Cluster({ request: async (call) => call({ get() {} }) });
+    const cluster = new Cluster({ plan: {}, request: async (call) => call({ get() {} }) });
     const use = (key) => cluster.get(key);`,
   "the option boundTo": `
     const { read } = await import("./common/options.js");
