@@ -177,7 +177,7 @@ fn long_builds() -> Vec<Part> {
         part("long/rustdoc", checks::documentation).needs(&[Wasm]),
         part("long/lints", checks::more_lints).needs(&[Wasm, Tools(&[PROTOC])]),
         part("long/wasi", checks::wasi),
-        part("long/tls-providers", native::other_tls_providers),
+        part("long/features", native::other_features),
         part("long/rust-tabs", rust_tabs::build_as_in_tutorial).needs(BINDGEN).needs(&[Tools(&[WASM_PACK])]),
         Part::new("long/consumer", || consumer::resolve().and_then(|()| consumer::test()))
             .after(&["build/crates"]),

@@ -66,12 +66,15 @@ pub(super) fn benchmarks() -> Result<(), String> {
     run_tests(cargo_command().args(["test", "--locked", "-p", "paxoskv-bench"]))
 }
 
-/// TLS with ring, and with no provider. In the workspace, other packages always select aws-lc-rs.
-pub(super) fn other_tls_providers() -> Result<(), String> {
-    let test =
-        ["test", "--locked", "-p", "paxoskv-transport-ws", "--test", "native", "--no-default-features"];
-    all_errors(
-        ["--features=ring", "--features="]
-            .map(|features| run_tests(cargo_command().args(test).args([features, "tls::"]))),
-    )
+/// Tests of builds that the workspace's other packages hide, because they select aws-lc-rs and libp2p's WebSocket.
+pub(super) fn other_features() -> Result<(), String> {
+    let builds = [
+        ["paxoskv-transport-ws", "ring", "tls::"],
+        ["paxoskv-transport-ws", "", "tls::"],
+        ["paxoskv-transport-libp2p", "swarm", "websocket"],
+    ];
+    all_errors(builds.map(|[package, features, filter]| {
+        let test = ["test", "--locked", "--lib", "--test=native", "--no-default-features"];
+        run_tests(cargo_command().args(test).args(["-p", package, "--features", features, filter]))
+    }))
 }
