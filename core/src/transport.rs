@@ -6,7 +6,7 @@
 
 use std::task::{Context, Poll};
 
-use crate::types::{Incarnation, Seat, StoreId};
+use crate::types::{Error, Incarnation, Seat, StoreId};
 
 /// Identifies a link between two nodes. The transport assigns the IDs and must never reuse one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -195,6 +195,14 @@ pub trait Transport {
         self.is_relayed(link)
     }
 
+    /// Returns whether the transport accepts a cluster secret of fewer than 16 bytes. It is called once, at the start.
+    ///
+    /// Such a node joins an existing cluster, but stops with [`Error::InvalidArgument`] instead of bootstrapping a new
+    /// one. A transport that wraps another should forward this call.
+    fn has_weak_secret(&self) -> bool {
+        false
+    }
+
     /// Lets the transport follow the cluster, so that it can drop obsolete addresses and links.
     ///
     /// It is called once after the configured addresses have been [dialled](Self::dial), and then about every second
@@ -206,6 +214,15 @@ pub trait Transport {
 
     /// Polls until all queued frames have been sent and all closing links are down, or a short timeout has passed.
     fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<()>;
+}
+
+/// Not part of the API: the refusal to create a cluster with a [weak secret](Transport::has_weak_secret).
+#[doc(hidden)]
+pub fn weak_secret() -> Error {
+    Error::invalid(
+        "a new cluster needs a secret of at least 16 bytes: create one with `head -c 32 /dev/urandom | base64`, and \
+         give it to all nodes",
+    )
 }
 
 /// A transport without links, which is enough for a single-node cluster. It is the builder's initial transport, to
@@ -332,6 +349,10 @@ impl<A: Transport, B: Transport> Transport for Joined<A, B> {
         } else {
             self.odd.is_relayed_now(inner)
         }
+    }
+
+    fn has_weak_secret(&self) -> bool {
+        self.even.has_weak_secret() || self.odd.has_weak_secret()
     }
 
     fn review(&mut self, node: &mut dyn Overview) {

@@ -6,6 +6,9 @@ use std::sync::Arc;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
+/// The length in bytes of the shortest secret that a new cluster accepts.
+const MIN_LEN: usize = 16;
+
 /// The secret shared by all members of a cluster. Its `Debug` output is redacted.
 ///
 /// No key stretching is applied, so use random data, such as 32 bytes from the operating system, and not a password.
@@ -63,6 +66,12 @@ impl Secret {
     pub fn accepted(&self) -> impl Iterator<Item = Self> {
         let all = [Some(&self.own), self.other.as_ref()].into_iter().flatten();
         all.map(|own| Self { own: Arc::clone(own), other: None })
+    }
+
+    /// Returns whether any accepted secret has fewer than 16 bytes. A node then refuses to create a cluster.
+    #[must_use]
+    pub fn is_weak(&self) -> bool {
+        self.accepted().any(|secret| secret.own.len() < MIN_LEN)
     }
 
     /// Returns the raw secret, for use in a ticket. Any process that has these bytes can join the cluster.
@@ -166,6 +175,13 @@ mod tests {
     fn an_empty_secret_is_rejected() {
         assert_eq!(Secret::new(b""), Err(BadSecret));
         assert_eq!(Secret::new(b"\r\n\n"), Err(BadSecret));
+    }
+
+    #[test]
+    fn a_short_first_or_second_secret_is_weak() {
+        let (short, long) = (secret(b"123456789012345\n"), secret(&[7; 16]));
+        assert!(short.is_weak() && !long.is_weak());
+        assert!(long.accepting(&short).is_weak());
     }
 
     #[test]

@@ -35,7 +35,7 @@ impl Nodes {
         settings: &Settings,
         clock: &Clock,
     ) -> Result<Self, Error> {
-        let secret = secret(setup);
+        let secret = secret(setup)?;
         let mut addresses = Vec::new();
         let has_sockets = read::<paxoskv_transport_ws::address::Address>(setup, "ws", &mut addresses)?;
         // An instance gets its addresses later, and is reached through its own listener.
@@ -67,9 +67,11 @@ impl Nodes {
     }
 }
 
-pub(crate) fn secret(setup: &Setup) -> Option<Secret> {
-    let secret = setup.get("secret").dyn_into::<Uint8Array>().ok();
-    secret.and_then(|secret| Secret::new(&secret.to_vec()).ok())
+/// Fails if the secret consists of line endings only, because the links would then be unprotected.
+pub(crate) fn secret(setup: &Setup) -> Result<Option<Secret>, Error> {
+    let given = setup.get("secret").dyn_into::<Uint8Array>().ok();
+    let secret = given.map(|bytes| Secret::new(&bytes.to_vec())).transpose();
+    secret.map_err(|why| Error::invalid(format!("options.secret: {why}")))
 }
 
 /// Checks that each address in `option` parses as `A`, and appends it. Returns whether there were any.

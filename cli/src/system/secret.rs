@@ -9,8 +9,8 @@ use super::text_file;
 use super::warnings::warn;
 use crate::failure::Failure;
 
-/// A secret with fewer bytes than this causes a warning.
-const MIN_LEN: usize = 16;
+/// A larger file was probably named by mistake, and every handshake would hash it.
+const MAX_MIB: usize = 1;
 
 /// Reads the secret, if a file is named, and warns if it is weak or has stray bytes.
 pub(crate) async fn read(file: Option<&Path>) -> Result<Option<Secret>, Failure> {
@@ -31,6 +31,9 @@ pub(crate) async fn inspect(file: &Path) -> Result<(Secret, Option<String>), Fai
         tokio::task::spawn_blocking(move || Ok((text_file::read_bytes(&file)?, others_can_read(&file))));
     let read: std::io::Result<_> = reading.await.map_err(|e| failed(e.to_string()))?;
     let (contents, others_can_read) = read.map_err(|e| failed(e.to_string()))?;
+    if contents.len() > MAX_MIB << 20 {
+        return Err(failed(format!("the file is larger than {MAX_MIB} MiB; check its name")));
+    }
     let secret = Secret::new(&contents).map_err(|e| failed(e.to_string()))?;
     let problems = [stray_bytes(&contents, &secret), weakness(&secret, others_can_read)];
     Ok((secret, problems.into_iter().flatten().reduce(|first, second| format!("{first}; it {second}"))))
@@ -58,9 +61,9 @@ fn stray_bytes(contents: &[u8], secret: &Secret) -> Option<String> {
 }
 
 /// Describes why a secret is weak, and how to fix it.
-fn weakness(secret: &Secret, others_can_read: bool) -> Option<String> {
-    let short = secret.reveal().len() < MIN_LEN;
-    let short = short.then_some("is shorter than 16 bytes and could be guessed: use 32 random bytes");
+pub(crate) fn weakness(secret: &Secret, others_can_read: bool) -> Option<String> {
+    let short =
+        secret.is_weak().then_some("is shorter than 16 bytes and could be guessed: use 32 random bytes");
     let exposed = others_can_read.then_some("is readable by other users: run chmod 600 on the file");
     let all: Vec<&str> = short.into_iter().chain(exposed).collect();
     (!all.is_empty()).then(|| all.join("; it "))

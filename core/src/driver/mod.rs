@@ -94,7 +94,8 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let only_joins = self.setup.seat.is_some() && self.setup.cluster_size.is_none();
         // Tokio runs a woken driver before the other callers, each of which would then get a frame of its own.
         let gathers_calls = self.setup.seat.is_none();
-        let mut replica = load(self.setup, self.manager, &mut self.storage).await?;
+        let has_weak_secret = self.transport.has_weak_secret();
+        let mut replica = load(self.setup, self.manager, has_weak_secret, &mut self.storage).await?;
         if self.keeps_session_times {
             replica.keep_session_times();
         }
@@ -171,6 +172,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
 async fn load(
     setup: Setup,
     manager: Option<Manager>,
+    has_weak_secret: bool,
     storage: &mut impl Storage,
 ) -> Result<Box<Replica>, Error> {
     let loaded = match setup.seat {
@@ -184,6 +186,9 @@ async fn load(
     }
     if let Some(manager) = manager {
         replica.set_manager(manager);
+    }
+    if has_weak_secret {
+        replica.set_weak_secret()?;
     }
     if has_records {
         // A poll that loads records uses no other port, so a native node can make it on a blocking thread.

@@ -4,7 +4,8 @@
 //! has new stores, and no two attempts run at the same time:
 //!
 //! 1. An instance that has seen all reports stops its node. Unless the store has a cluster, it agrees to the attempt.
-//! 2. Once all have agreed, each discards its store.
+//! 2. Once all have agreed, each discards its store. Only now is it certain that no store has a cluster, so an instance
+//!    with a weak secret fails here.
 //! 3. Once no old store is left, the first instances start nodes that may bootstrap. If they are elastic, the very first
 //!    writes the store of a cluster of one instead, whose tokens start from the clock, and that cluster then grows.
 //!
@@ -31,7 +32,11 @@ use crate::api::Cluster;
 use crate::replica::FirstStore;
 use crate::settings::millis;
 use crate::timer::Timer;
+use crate::transport::weak_secret;
 use crate::types::{Error, Seat};
+
+/// How long an instance with a weak secret still answers, so that its peers see the agreement and fail too.
+const REFUSAL_DELAY: Duration = Duration::from_secs(2);
 
 /// The result of a round.
 enum Progress {
@@ -39,6 +44,7 @@ enum Progress {
     /// What the instance waits for.
     Blocked(String),
     Creating,
+    WeakSecret,
 }
 
 impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
@@ -50,6 +56,12 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
                 Progress::Exists => break,
                 Progress::Blocked(waits_for) => (waits_for, pacing.while_blocked()),
                 Progress::Creating => (reasons::CREATION.into(), pacing.while_creating(self.node.is_some())),
+                Progress::WeakSecret => {
+                    if self.report.attempt.len() > 1 {
+                        self.wait(pending::<()>(), REFUSAL_DELAY).await?;
+                    }
+                    return Err(weak_secret().into());
+                }
             };
             self.show(None, Some(waits_for));
             match self.pause(pause, &mut pacing).await? {
@@ -202,6 +214,9 @@ impl<H: Host, N: Network, C: Timer> Instance<'_, H, N, C> {
             self.report.attempt = attempt;
             self.publish_report();
         } else if everyone.have_agreed() && self.node.is_none() {
+            if self.plan.has_weak_secret && restorer.is_none() {
+                return Ok(Progress::WeakSecret);
+            }
             self.update(|record| record.founders = vec![founders]).await?;
             let seat = place.checked_sub(restorer.unwrap_or(0)).and_then(|place| Seat::all(size).nth(place));
             if self.claim().is_some() {

@@ -75,6 +75,8 @@ pub struct Plan {
     pub is_elastic: bool,
     /// Whether it takes part in creating a cluster.
     pub may_create: bool,
+    /// Whether its secret is too short for a new, empty cluster. It may still join, restore or recover one.
+    pub has_weak_secret: bool,
     /// The peers as they are configured, with a DNS name unresolved.
     pub peers: Vec<String>,
 }
@@ -166,8 +168,9 @@ pub trait Network {
 /// The observer must not have dialled yet. `entropy` must differ on every start.
 ///
 /// # Errors
-/// The host or the store has failed, the store is a copy or belongs to another cluster than its peers', or an elastic
-/// instance could not hand its seat over. The node with the store has stopped in any case.
+/// The host or the store has failed, the store is a copy or belongs to another cluster than its peers', the secret is
+/// too weak for a new cluster, or an elastic instance could not hand its seat over. The node with the store has stopped
+/// in any case.
 pub async fn run<H: Host, N: Network, C: Timer>(
     host: H,
     network: N,

@@ -173,6 +173,10 @@ impl Transport for Links {
         self.joined.is_relayed(link)
     }
 
+    fn has_weak_secret(&self) -> bool {
+        self.joined.has_weak_secret()
+    }
+
     fn review(&mut self, node: &mut dyn Overview) {
         self.known.review(node);
         self.joined.review(node);
@@ -241,6 +245,10 @@ impl Transport for Optional {
 
     fn is_relayed(&self, link: LinkId) -> bool {
         self.transport.as_ref().is_some_and(|transport| transport.is_relayed(link))
+    }
+
+    fn has_weak_secret(&self) -> bool {
+        self.transport.as_ref().is_some_and(|transport| transport.has_weak_secret())
     }
 
     fn review(&mut self, node: &mut dyn Overview) {

@@ -287,7 +287,9 @@ impl NativeBuilder {
 
     /// Sets the cluster secret. The node connects only to peers that have the same secret.
     ///
-    /// A secret is required to listen on an address other than loopback.
+    /// A secret is required to listen on an address other than loopback. With fewer than 16 bytes, the node joins an
+    /// existing cluster but creates none: [`start`](Self::start), [`NativeNode::ready`] or [`NativeNode::stopped`] then
+    /// fails with [`Error::InvalidArgument`](crate::Error::InvalidArgument).
     pub fn secret(mut self, secret: Secret) -> Self {
         #[cfg(feature = "_ws")]
         self.links.secret.replace(secret.clone());

@@ -7,10 +7,10 @@ use std::task::{Context, Poll};
 
 use libp2p::{Multiaddr, PeerId};
 use paxoskv_core::transport::{CloseReason, Event, LinkId, Overview, Transport};
-use paxoskv_links::Port;
 use paxoskv_links::inbox::Events;
 use paxoskv_links::outstanding::Outstanding;
 use paxoskv_links::runtime::Runtime;
+use paxoskv_links::{Port, Secret};
 use tokio::sync::mpsc;
 
 use super::hub::{About, Hub};
@@ -114,6 +114,10 @@ impl Transport for Libp2pTransport {
         node.withdraw(&self.texts(self.hub.advertised().take_expired()));
         // If the queue is full, the next review makes up for this one.
         let _ = self.requests.try_send(Request::Review(Review::of(node, &self.hub.links)));
+    }
+
+    fn has_weak_secret(&self) -> bool {
+        self.hub.role.secret.as_ref().is_some_and(Secret::is_weak)
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

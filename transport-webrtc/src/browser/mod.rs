@@ -226,6 +226,10 @@ impl<C: Timer + Clone + 'static> Transport for WebRtc<C> {
         connection.and_then(Connection::summary).is_some_and(|(_, _, direct)| !direct)
     }
 
+    fn has_weak_secret(&self) -> bool {
+        self.shared.config.secret.is_weak()
+    }
+
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         // Nothing is acknowledged while the core is behind, which stops the senders.
         if self.shared.events.is_empty() {

@@ -303,6 +303,10 @@ impl<C: Timer + Clone + 'static> Transport for WebSockets<C> {
         self.target_of(link).is_none_or(Target::is_relayed)
     }
 
+    fn has_weak_secret(&self) -> bool {
+        self.secret.as_ref().is_some_and(Secret::is_weak)
+    }
+
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         if self.events.is_empty() {
             self.work(cx);

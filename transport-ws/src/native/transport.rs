@@ -7,10 +7,10 @@ use std::task::{Context, Poll};
 
 use axum::Router;
 use paxoskv_core::transport::{CloseReason, Event, LinkId, Transport};
-use paxoskv_links::Port;
 use paxoskv_links::dialing::to_evict;
 use paxoskv_links::outstanding::Outstanding;
 use paxoskv_links::runtime::Runtime;
+use paxoskv_links::{Port, Secret};
 
 use super::config::{SetupError, WsConfig};
 use super::dial::Dialed;
@@ -142,6 +142,10 @@ impl Transport for WsTransport {
 
     fn is_relayed(&self, link: LinkId) -> bool {
         !self.hub.links.find(|path| *path == Path::Direct).contains(&link)
+    }
+
+    fn has_weak_secret(&self) -> bool {
+        self.hub.config.secret.as_ref().is_some_and(Secret::is_weak)
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

@@ -96,15 +96,16 @@ impl Instance {
     ) -> Result<Self, Thrown> {
         let peers = Peers::parse(&peers).map_err(|why| Error::invalid(format!("options.peers: {why}")))?;
         let setup = Setup(setup);
+        let secret = secret(&setup)?;
         let plan = Plan {
             size: peers.size(size),
             wanted_size: size,
             replace_after: setup.settings().auto_replace.unwrap_or_default(),
             is_elastic: setup.flag("elastic"),
             may_create: !setup.flag("noBootstrap"),
+            has_weak_secret: secret.as_ref().is_some_and(Secret::is_weak),
             peers: peers.configured(),
         };
-        let secret = secret(&setup);
         let reports = WebSockets::new(secret.clone(), clock.clone());
         let (responder, remote) = (Responder::default(), reports.remote());
         let dialler = setup.get("dialler");

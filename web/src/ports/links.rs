@@ -160,6 +160,10 @@ impl<T: Transport> Transport for Maybe<T> {
         self.0.as_ref().is_some_and(|transport| transport.is_relayed_now(link))
     }
 
+    fn has_weak_secret(&self) -> bool {
+        self.0.as_ref().is_some_and(T::has_weak_secret)
+    }
+
     /// No other transport uses it.
     #[cfg(feature = "libp2p")]
     fn review(&mut self, node: &mut dyn paxoskv_core::transport::Overview) {

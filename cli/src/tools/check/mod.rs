@@ -32,7 +32,11 @@ pub(crate) async fn run(args: CheckArgs) -> Result<Exit, Failure> {
             let (secret, weakness) = secret::inspect(file).await?;
             (Some(secret), weakness)
         }
-        None => (oneshot::read_secret(&args.connection).await?, None),
+        None => {
+            let secret = oneshot::read_secret(&args.connection).await?;
+            let weakness = secret.as_ref().and_then(|secret| secret::weakness(secret, false));
+            (secret, weakness)
+        }
     };
     let mut findings = vec![("disk".to_owned(), disk::check(data_dir(&args)))];
     findings.extend(nodes::check(&args.connection, &secret).await);
@@ -42,7 +46,10 @@ pub(crate) async fn run(args: CheckArgs) -> Result<Exit, Failure> {
             Some(Some(file)) => {
                 Err(format!("{} is readable by other users: run chmod 600 on the file", file.display()))
             }
-            Some(None) => Ok("provided by the ticket".to_owned()),
+            Some(None) => match weakness {
+                Some(weakness) => Err(format!("the ticket's secret {weakness}")),
+                None => Ok("provided by the ticket".to_owned()),
+            },
             None => check_secret(file, weakness, &args.listen),
         };
     findings.push(("secret".to_owned(), secret_finding));

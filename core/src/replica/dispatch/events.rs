@@ -8,7 +8,7 @@ use crate::replica::peers::Overlap;
 use crate::replica::reconfig::bootstrap;
 use crate::replica::registers::Goal;
 use crate::replica::runtime::{Event, Origin, Output, Sender, Slot};
-use crate::transport::LinkId;
+use crate::transport::{LinkId, weak_secret};
 use crate::types::{
     Bootstrap, Entry, Error, Founding, Generation, KeyId, Lease, Register, Retired, RetiringRoster, Seat,
     SessionId,
@@ -29,6 +29,7 @@ impl Replica {
             Event::SeatVotes(seat) => self.repeat_polls(seat),
             Event::Outranked(conflict) => self.peers.resign(cx, &self.membership, conflict),
             Event::Copied => self.stop_as_copy(),
+            Event::WeakSecret => self.stop_refused(weak_secret()),
             Event::ToSelf(ref mut message) => {
                 if let Some(seat) = cx.me.seat {
                     self.handle_seat(Sender { seat, link: None }, message);

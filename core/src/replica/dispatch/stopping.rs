@@ -46,6 +46,11 @@ impl Replica {
         }
     }
 
+    /// Makes the node stop instead of bootstrapping a new cluster. Call it before the first input.
+    pub(crate) fn set_weak_secret(&mut self) -> Result<(), Error> {
+        self.bootstrapper.set_weak_secret(&self.cx, &self.membership, &self.peers, self.registers.records())
+    }
+
     /// Stops a seat because another process runs on a copy of its store.
     pub(super) fn stop_as_copy(&mut self) {
         let Some(seat) = self.cx.me.seat else { return };

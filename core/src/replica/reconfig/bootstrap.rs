@@ -26,6 +26,9 @@
 //!
 //! A node that meets an existing cluster does not bootstrap another of that name. It still promises, and accepts the
 //! value with that cluster's ID, because the only seat that has learned it may be down.
+//!
+//! A founder with a weak secret stops when it would propose a new value. Until then, it may be an existing cluster's
+//! new seat.
 // See `docs/internals/protocol.md#bootstrap`.
 
 use std::time::Duration;
@@ -34,12 +37,12 @@ use tracing::{info, warn};
 
 use crate::replica::peers::{Membership, Peers};
 use crate::replica::registers::{Attempt, Records, Registers, Table, retain, rosters};
-use crate::replica::runtime::{Context, Identity, Outbox};
+use crate::replica::runtime::{Context, Event, Identity, Outbox};
 use crate::replica::time::constants::bootstrap::{CONNECT_WAIT, NOTICE_AFTER};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
-use crate::transport::LinkId;
-use crate::types::{Bootstrap, Entry, Epoch, Founding, Register, Seat, Seated, Value};
+use crate::transport::{LinkId, weak_secret};
+use crate::types::{Bootstrap, Entry, Epoch, Error, Founding, Register, Seat, Seated, Value};
 use crate::wire::versions::HAS_LINES;
 use crate::wire::{Hello, Message};
 
@@ -50,9 +53,36 @@ pub(crate) struct Bootstrapper {
     since: Option<Duration>,
     /// Whether this joiner has logged that it waits for a founder.
     is_logged: bool,
+    has_weak_secret: bool,
+    /// When a founder with a weak secret stops, unless it has met a cluster by then.
+    refuses_at: Option<Duration>,
 }
 
 impl Bootstrapper {
+    /// Forbids proposing a new cluster. Fails at once if this store is a quorum by itself.
+    pub(crate) fn set_weak_secret(
+        &mut self,
+        cx: &Context,
+        membership: &Membership,
+        peers: &Peers,
+        records: &Records,
+    ) -> Result<(), Error> {
+        self.has_weak_secret = true;
+        let is_alone =
+            may_propose_new(cx, membership, records) && present(&cx.me, membership, peers).is_some();
+        if is_alone { Err(weak_secret()) } else { Ok(()) }
+    }
+
+    /// The wait lets the other founders see the quorum too. It goes on after they stop, so that all of them do.
+    fn refuse_if_ready(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
+        if self.refuses_at.is_none() && present(&cx.me, membership, peers).is_some() {
+            self.refuses_at = Some(cx.after(2 * CONNECT_WAIT));
+        }
+        if self.refuses_at.is_some_and(|at| cx.now >= at) {
+            cx.emit(Event::WeakSecret);
+        }
+    }
+
     /// Proposes a bootstrap once stores for a quorum of seats are connected, and the others have had time to connect.
     pub(crate) fn propose_if_ready(
         &mut self,
@@ -63,6 +93,9 @@ impl Bootstrapper {
     ) {
         if cx.me.seat.is_none() || membership.cluster_id().is_some() {
             return;
+        }
+        if self.has_weak_secret && may_propose_new(cx, membership, registers.records()) {
+            return self.refuse_if_ready(cx, membership, peers);
         }
         let id = Bootstrap::register();
         let Some(founding) = proposal(cx, membership, peers, registers.records()) else {
@@ -107,6 +140,11 @@ impl Bootstrapper {
 
 fn is_joiner(cx: &Context) -> bool {
     cx.settings.first_seat_founds && cx.me.seat != Seat::new(1)
+}
+
+/// A store that has accepted a bootstrap finishes that one instead, because it may have been chosen.
+fn may_propose_new(cx: &Context, membership: &Membership, records: &Records) -> bool {
+    membership.may_bootstrap() && !is_joiner(cx) && accepted(records).is_none()
 }
 
 /// The bootstrap that this store may propose now: the one that it has accepted, or else a new one if it is a founder.

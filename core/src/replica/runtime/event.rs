@@ -47,6 +47,8 @@ pub(crate) enum Event {
     Refused(Error),
     /// This seat has to stop, because another process runs on a copy of its store.
     Copied,
+    /// This seat has to stop, because it would bootstrap a cluster with a weak secret.
+    WeakSecret,
     /// A session of this node has ended.
     SessionEnded(u64),
     /// A session of this node was opened.

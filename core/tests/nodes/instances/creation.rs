@@ -242,3 +242,41 @@ fn instances_that_may_not_bootstrap_only_resume_a_cluster() {
     deployment.assert_waits_for(1, "an existing cluster");
     deployment.assert_waits_for(2, "app001 (it may not create a cluster)");
 }
+
+#[test]
+fn all_instances_refuse_to_create_a_cluster_with_a_weak_secret() {
+    for is_elastic in [false, true] {
+        let mut deployment = Deployment::new(1, 3, 3);
+        (deployment.plan.is_elastic, deployment.plan.has_weak_secret) = (is_elastic, true);
+        (1..=3).for_each(|machine| deployment.start(machine));
+        deployment.pass(10.0);
+        for machine in 1..=3 {
+            let error = deployment.running[&machine].result.take().unwrap().unwrap_err();
+            assert!(error.to_string().contains("16 bytes"), "{error}");
+            deployment.kill(machine);
+        }
+        deployment.plan.has_weak_secret = false;
+        (1..=3).for_each(|machine| deployment.start(machine));
+        deployment.wait_until_ready();
+    }
+}
+
+#[test]
+fn a_cluster_with_a_weak_secret_restarts_replaces_a_seat_and_recovers() {
+    let mut deployment = Deployment::ready(3);
+    deployment.plan.has_weak_secret = true;
+    deployment.leave(&[1, 2, 3]);
+    (1..=3).for_each(|machine| deployment.start(machine));
+    deployment.wait_until_ready();
+    deployment.wipe(1);
+    deployment.start(1);
+    deployment.wait_until_ready();
+    deployment.pass(1.0);
+    (2..=3).for_each(|machine| deployment.wipe(machine));
+    deployment.pass(0.5);
+    (2..=3).for_each(|machine| deployment.start(machine));
+    deployment.pass(5.0);
+    deployment.recover(1);
+    deployment.wait_until_ready();
+    deployment.assert_nothing_lost();
+}

@@ -80,6 +80,7 @@ impl Deployment {
             replace_after: Settings::for_peers().auto_replace.unwrap(),
             is_elastic: false,
             may_create: true,
+            has_weak_secret: false,
             peers: vec!["app".into()],
         };
         Self { world, site, plan, peers, running, disks, written, last_key: 0 }

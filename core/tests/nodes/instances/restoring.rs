@@ -77,3 +77,11 @@ fn a_written_store_counts_although_its_instance_restarts_without_the_backup() {
     assert_restored(&mut deployment);
     assert!(!deployment.warnings(2).contains("has restored"));
 }
+
+#[test]
+fn a_restore_may_keep_a_weak_secret() {
+    let mut deployment = with_backup(1, &[2]);
+    deployment.plan.has_weak_secret = true;
+    (1..=3).for_each(|machine| deployment.start(machine));
+    assert_restored(&mut deployment);
+}

@@ -12,3 +12,4 @@ pub(crate) mod restore;
 #[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
 mod rooms;
 mod survey;
+mod weak_secret;

@@ -27,6 +27,7 @@ use std::sync::Arc;
 
 use paxoskv_core::instance::{self, Plan, Record, State};
 use paxoskv_core::{Cluster, Error, Seat, Settings, storage};
+use paxoskv_links::Secret;
 use paxoskv_transport_ws::peers::split;
 use paxoskv_transport_ws::{Server, Tls, WsTransport};
 use tokio::net::TcpListener;
@@ -117,6 +118,7 @@ impl NativeBuilder {
             replace_after: self.settings.auto_replace.unwrap_or_default(),
             is_elastic: self.is_elastic,
             may_create: !self.no_bootstrap,
+            has_weak_secret: self.secret.as_ref().is_some_and(Secret::is_weak),
             peers: peers.configured(),
         })
     }
