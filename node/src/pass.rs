@@ -5,12 +5,14 @@
 //! cannot alter it.
 //!
 //! ```
+//! use std::time::Duration;
+//!
 //! use paxoskv::pass::{Pass, Action};
 //! use paxoskv::Secret;
 //!
 //! let secret = Secret::new(b"0123456789abcdef")?;
 //! let pass = Pass { prefixes: vec!["config/".into()], ..Pass::read_only() };
-//! let text = pass.sign(&secret);
+//! let text = pass.valid_for(Duration::from_secs(3600)).sign(&secret)?;
 //!
 //! let pass = Pass::verify(&text, &secret, 1_700_000_000)?;
 //! assert!(pass.permits(Action::Read, "", "config/theme"));
@@ -21,8 +23,11 @@
 //!
 //! A pass cannot be revoked before it expires, except by changing the cluster secret.
 
+use std::time::{Duration, UNIX_EPOCH};
+
 use data_encoding::BASE64URL_NOPAD;
 use hmac::{Hmac, KeyInit, Mac};
+use paxoskv_core::Error;
 use paxoskv_links::Secret;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -43,13 +48,14 @@ const METRICS_PURPOSE: &[u8] = b"paxoskv metrics pass 1\0";
 pub struct Pass {
     /// Whether the pass permits writes as well as reads.
     pub write: bool,
-    /// The bucket that `prefixes` applies to. Ignored if `prefixes` is empty.
+    /// The bucket that `prefixes` applies to.
     #[serde(default)]
     pub bucket: String,
-    /// The permitted prefixes of key and lock names. If empty, the pass applies to every name in every bucket.
+    /// The permitted prefixes of key and lock names. If there are none, the pass applies to every name in every bucket,
+    /// unless it is [signed](Self::sign) with a `bucket`.
     #[serde(default)]
     pub prefixes: Vec<String>,
-    /// The expiry time in seconds since the Unix epoch, or `None` if the pass never expires.
+    /// The expiry time in seconds since the Unix epoch. Signing requires it, but a token without one stays valid.
     pub until: Option<u64>,
 }
 
@@ -74,22 +80,41 @@ pub enum BadPass {
 }
 
 impl Pass {
-    /// Returns a pass that permits reading everything and never expires.
+    /// Returns a pass that permits reading everything.
     #[must_use]
     pub fn read_only() -> Self {
         Self { write: false, bucket: String::new(), prefixes: Vec::new(), until: None }
     }
 
-    /// Returns a pass that permits everything and never expires.
+    /// Returns a pass that permits everything.
     #[must_use]
     pub fn full() -> Self {
         Self { write: true, ..Self::read_only() }
     }
 
-    /// Signs the pass and returns it as a bearer token.
+    /// Makes the pass expire this long from now.
     #[must_use]
-    pub fn sign(&self, secret: &Secret) -> String {
-        sign(self, secret, PURPOSE)
+    pub fn valid_for(self, time: Duration) -> Self {
+        let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+        Self { until: Some(now.saturating_add(time).as_secs()), ..self }
+    }
+
+    /// Signs the pass and returns it as a bearer token. With a `bucket` and no `prefixes`, the token covers that
+    /// bucket, and its claims have one empty prefix.
+    ///
+    /// # Errors
+    /// [`Error::InvalidArgument`] if `until` is `None`, or a prefix is empty.
+    pub fn sign(&self, secret: &Secret) -> Result<String, Error> {
+        if self.prefixes.iter().any(String::is_empty) {
+            return Err(Error::invalid(
+                "a prefix is empty, so the pass would cover every name: set it, or omit it",
+            ));
+        }
+        let mut claims = self.clone();
+        if claims.prefixes.is_empty() && !claims.bucket.is_empty() {
+            claims.prefixes.push(String::new());
+        }
+        sign(&claims, self.until, secret, PURPOSE)
     }
 
     /// Verifies a token and returns its claims. `unix` is the current time in seconds since the Unix epoch.
@@ -124,15 +149,17 @@ impl Pass {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MetricsPass {
-    /// The expiry time in seconds since the Unix epoch, or `None` if the pass never expires.
+    /// The same as [`Pass::until`].
     pub until: Option<u64>,
 }
 
 impl MetricsPass {
     /// Signs the pass and returns it as a bearer token.
-    #[must_use]
-    pub fn sign(&self, secret: &Secret) -> String {
-        sign(self, secret, METRICS_PURPOSE)
+    ///
+    /// # Errors
+    /// [`Error::InvalidArgument`] if `until` is `None`.
+    pub fn sign(&self, secret: &Secret) -> Result<String, Error> {
+        sign(self, self.until, secret, METRICS_PURPOSE)
     }
 
     /// Verifies a token and returns its claims. `unix` is the current time in seconds since the Unix epoch.
@@ -145,10 +172,18 @@ impl MetricsPass {
     }
 }
 
-fn sign(claims: &impl Serialize, secret: &Secret, purpose: &'static [u8]) -> String {
+fn sign(
+    claims: &impl Serialize,
+    until: Option<u64>,
+    secret: &Secret,
+    purpose: &'static [u8],
+) -> Result<String, Error> {
+    if until.is_none() {
+        return Err(Error::invalid("a pass must expire: set `until`"));
+    }
     let claims = serde_json::to_vec(claims).unwrap_or_default();
     let code = code(secret, purpose, &claims).finalize().into_bytes();
-    format!("{START}{}.{}", BASE64URL_NOPAD.encode(&claims), BASE64URL_NOPAD.encode(&code))
+    Ok(format!("{START}{}.{}", BASE64URL_NOPAD.encode(&claims), BASE64URL_NOPAD.encode(&code)))
 }
 
 /// The claims of a token, if its signature is valid.
@@ -179,7 +214,7 @@ mod tests {
     #[test]
     fn a_pass_that_is_changed_in_any_way_is_none() {
         let pass = Pass { prefixes: vec!["a".into()], until: Some(10), ..Pass::read_only() };
-        let text = pass.sign(&secret(1));
+        let text = pass.sign(&secret(1)).unwrap();
         assert_eq!(Pass::verify(&text, &secret(1), 9), Ok(pass));
         assert_eq!(Pass::verify(&text, &secret(1), 10), Err(BadPass::Expired));
         assert_eq!(Pass::verify(&text, &secret(2), 9), Err(BadPass::Forged));
@@ -190,6 +225,17 @@ mod tests {
             assert_eq!(Pass::verify(&other, &secret(1), 9), Err(BadPass::Forged), "{other}");
             assert_eq!(Pass::verify(&text[..at], &secret(1), 9), Err(BadPass::Forged));
         }
+    }
+
+    #[test]
+    fn signing_needs_an_expiry_and_never_widens_the_scope() {
+        let (secret, pass) = (secret(1), Pass::full().valid_for(Duration::MAX));
+        assert!(Pass::full().sign(&secret).is_err());
+        assert!(MetricsPass { until: None }.sign(&secret).is_err());
+        assert!(Pass { prefixes: vec!["a".into(), String::new()], ..pass.clone() }.sign(&secret).is_err());
+        let text = Pass { bucket: "b".into(), ..pass }.sign(&secret).unwrap();
+        let pass = Pass::verify(&text, &secret, 0).unwrap();
+        assert!(pass.permits(Action::Write, "b", "k") && !pass.permits(Action::Read, "", "k"));
     }
 
     #[test]

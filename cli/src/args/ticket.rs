@@ -36,7 +36,7 @@ pub(crate) struct PassArgs {
     /// Print a pass for this bucket [default: all buckets; with --prefix, the unnamed one]
     #[arg(long, env = "PAXOSKV_PASS_BUCKET", value_name = "NAME")]
     pub(crate) bucket: Option<String>,
-    /// Print a pass that expires after this long [default: never]
+    /// Print a pass that expires after this long; every pass needs it
     #[arg(long = "for", env = "PAXOSKV_PASS_FOR", value_name = "TIME", value_parser = time)]
     pub(crate) good_for: Option<Duration>,
 }

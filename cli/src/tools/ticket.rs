@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 use std::io::IsTerminal;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use fast_qr::QRBuilder;
 use paxoskv::pass::{MetricsPass, Pass};
@@ -33,8 +33,8 @@ pub(crate) async fn run(args: TicketArgs) -> Result<Exit, Failure> {
             Failure::new(Exit::Usage, message)
         })?;
         output::line(&match only_metrics {
-            true => MetricsPass { until: pass.until }.sign(&secret),
-            false => pass.sign(&secret),
+            true => MetricsPass { until: pass.until }.sign(&secret)?,
+            false => pass.sign(&secret)?,
         })?;
         return Ok(Exit::Done);
     }
@@ -59,7 +59,7 @@ pub(crate) async fn run(args: TicketArgs) -> Result<Exit, Failure> {
 
 /// Returns the requested pass, or `None` if no pass option is given.
 fn requested_pass(args: PassArgs) -> Result<Option<Pass>, Failure> {
-    let PassArgs { read_only, metrics, mut prefix, bucket, good_for } = args;
+    let PassArgs { read_only, metrics, prefix, bucket, good_for } = args;
     if metrics && (!prefix.is_empty() || bucket.is_some()) {
         return Err(Failure::new(
             Exit::Usage,
@@ -69,15 +69,14 @@ fn requested_pass(args: PassArgs) -> Result<Option<Pass>, Failure> {
     if !read_only && !metrics && prefix.is_empty() && bucket.is_none() && good_for.is_none() {
         return Ok(None);
     }
-    if prefix.is_empty() && bucket.is_some() {
-        prefix.push(String::new()); // every name in that bucket
+    if bucket.as_deref() == Some("") {
+        return Err(Failure::new(Exit::Usage, "--bucket is empty: name a bucket, or omit the option"));
     }
-    let until = good_for.map(|time| {
-        let until = SystemTime::now().checked_add(time).and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-        until.map(|at| at.as_secs()).ok_or_else(|| Failure::new(Exit::Usage, "--for is too large"))
-    });
-    let bucket = bucket.unwrap_or_default();
-    Ok(Some(Pass { write: !read_only, bucket, prefixes: prefix, until: until.transpose()? }))
+    let Some(time) = good_for else {
+        return Err(Failure::new(Exit::Usage, "a pass must expire: add --for, such as --for 30d"));
+    };
+    let pass = Pass { write: !read_only, bucket: bucket.unwrap_or_default(), prefixes: prefix, until: None };
+    Ok(Some(pass.valid_for(time)))
 }
 
 /// Encodes a ticket. Fails if the result exceeds [`MAX_LEN`].

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::Result;
 use paxoskv::Secret;
@@ -31,7 +32,7 @@ impl Credentials {
         let secret = Secret::new(text.as_bytes())?;
         Ok(Self {
             option: format!("--secret-file={}", path.display()),
-            pass: Pass::full().sign(&secret),
+            pass: Pass::full().valid_for(Duration::from_secs(30 * 24 * 3600)).sign(&secret)?,
             secret,
         })
     }
