@@ -9,8 +9,9 @@ use paxoskv::libp2p::SetupError;
 use paxoskv::storage::StorageError;
 use paxoskv::{Cluster, Error, StartError};
 
-/// The prefix of a ticket, in lower case. The rest contains the cluster's secret.
-const TICKET_PREFIX: &str = "paxoskv:";
+/// The prefixes of tickets and passes in lower case, each with the least length of its secret rest. A shorter rest is
+/// part of a name, such as `room1.example.org`.
+const CREDENTIALS: [(&str, usize); 4] = [("paxoskv:", 1), ("pass1.", 48), ("room1.", 48), ("room2.", 48)];
 
 /// The error code for a port or store that another process has open.
 pub(super) const IN_USE: &str = "InUse";
@@ -87,7 +88,7 @@ impl Failure {
             Exit::Conflict => "conflict",
             _ => "error",
         };
-        let message = redact_tickets(&self.message.replace('\n', " "));
+        let message = redact_credentials(&self.message.replace('\n', " "));
         if as_json {
             let mut line = object!({ "error": message, "code": self.code, "status": self.exit as i32 });
             if !warnings.is_empty() {
@@ -149,16 +150,19 @@ impl From<StartError> for Failure {
     }
 }
 
-/// Redacts every ticket in `text`.
-pub(super) fn redact_tickets(text: &str) -> String {
+/// Redacts every ticket and pass in `text`.
+pub(super) fn redact_credentials(text: &str) -> String {
+    CREDENTIALS.iter().fold(text.to_owned(), |text, (prefix, least)| redact(&text, prefix, *least))
+}
+
+fn redact(text: &str, prefix: &str, least: usize) -> String {
     let (mut shown, mut rest) = (String::new(), text);
-    while let Some(start) = rest.to_ascii_lowercase().find(TICKET_PREFIX) {
-        let (before, ticket) = rest.split_at(start + TICKET_PREFIX.len());
+    while let Some(start) = rest.to_ascii_lowercase().find(prefix) {
+        let (before, after) = rest.split_at(start + prefix.len());
         shown += before;
-        rest = ticket.trim_start_matches(|c: char| c.is_ascii_alphanumeric());
-        if rest.len() < ticket.len() {
-            shown += "…";
-        }
+        rest = after.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || "-_.".contains(c));
+        let token = &after[..after.len() - rest.len()];
+        shown += if token.len() < least { token } else { "…" };
     }
     shown + rest
 }
@@ -185,9 +189,13 @@ mod tests {
     }
 
     #[test]
-    fn redacts_tickets() {
-        assert_eq!(redact_tickets("a PAXOSKV:AB2, b"), "a PAXOSKV:…, b");
-        assert_eq!(redact_tickets("no PAXOSKV: ticket"), "no PAXOSKV: ticket");
+    fn redacts_tickets_and_passes() {
+        assert_eq!(redact_credentials("a PAXOSKV:AB2, b"), "a PAXOSKV:…, b");
+        let rest = "a-b_c.".repeat(10);
+        assert_eq!(redact_credentials(&format!("'pass1.{rest}' room2.{rest}")), "'pass1.…' room2.…");
+        for harmless in ["no PAXOSKV: ticket", "room1.example.org:7401", "pass1.txt"] {
+            assert_eq!(redact_credentials(harmless), harmless);
+        }
     }
 
     #[test]

@@ -4,6 +4,7 @@ import base64
 import json
 import logging
 import math
+import re
 import time
 from datetime import UTC, datetime
 from pathlib import Path
@@ -19,6 +20,9 @@ SHORTEST_INTERVAL, LONGEST_INTERVAL = 60, 24 * 3600
 
 class PassFile:
     def __init__(self, path: str) -> None:
+        # Errors name the path, and callers log them.
+        if re.search(r"pass1\.[\w-]+\.[\w-]{43}", str(path)):
+            raise ValueError("pass_file is a pass: save it in a file, and give that file's path")
         self._path = path
         self._token: str | None = None
         self._next_warning = math.inf

@@ -103,7 +103,8 @@ fn with_defaults_for_peers(option: Arg) -> Arg {
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
-Other nodes need only the ticket. It contains the secret, so save it in a file that only you can read, and run \
+Other nodes need only the ticket. It contains the secret, so it is printed only to a terminal or with --memory, and \
+otherwise written to the file `ticket` in the data directory. Keep it in a file that only you can read, and run \
 `paxoskv node --ticket @FILE`. Running `bootstrap` again with the same data directory resumes the same cluster.")]
 pub(crate) struct BootstrapArgs {
     /// Number of seats
@@ -118,7 +119,7 @@ pub(crate) struct BootstrapArgs {
     /// Cluster name
     #[arg(long, env = "PAXOSKV_CLUSTER", value_name = "NAME", default_value = "default")]
     pub(crate) cluster: String,
-    /// Directory for data and the generated secret [default: $XDG_DATA_HOME/paxoskv/CLUSTER/1]
+    /// Directory for data, the ticket and the generated secret [default: $XDG_DATA_HOME/paxoskv/CLUSTER/1]
     #[arg(long, env = "PAXOSKV_DATA", value_name = "DIR", conflicts_with = "memory")]
     pub(crate) data: Option<PathBuf>,
     /// Keep data in memory only; it is lost when the node stops

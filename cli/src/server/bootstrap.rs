@@ -1,7 +1,7 @@
-//! `bootstrap`: runs the first node of a new cluster and prints a ticket for the others.
+//! `bootstrap`: runs the first node of a new cluster and makes a ticket for the others.
 
 use std::convert::Infallible;
-use std::io::Write;
+use std::io::{IsTerminal, Write};
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use paxoskv::memory::MemoryStorage;
 use paxoskv::storage::LogStorage;
 use paxoskv::ticket::Ticket;
 use paxoskv::{Cluster, NativeNode, Secret};
+use paxoskv_core::transport::weak_secret;
 use tracing::{info, warn};
 
 use super::launch::{self, FOUNDER_FILE, SECRET_FILE};
@@ -22,6 +23,9 @@ use crate::system::atomic_file::AtomicFile;
 use crate::system::secret;
 use crate::tools::ticket;
 
+/// The file in the data directory that has the ticket, unless the ticket was printed.
+const TICKET_FILE: &str = "ticket";
+
 /// How often to check for new nodes.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -29,11 +33,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const RESIZE_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_RESIZE_TIMEOUT: Duration = Duration::from_secs(160);
 
-/// Starts the node, prints a ticket and runs until the node stops.
+/// Starts the node, hands out a ticket and runs until the node stops.
 pub(crate) async fn run(args: BootstrapArgs) -> Result<Exit, Failure> {
     let dir = args.data.clone().or_else(|| data_folder(&args.cluster, Seat::new(1)?));
     let dir = dir.filter(|_| !args.memory);
-    if args.common.no_bootstrap && !dir.as_deref().is_some_and(LogStorage::exists) {
+    let has_store = dir.as_deref().is_some_and(LogStorage::exists);
+    if args.common.no_bootstrap && !has_store {
         let why = "--no-bootstrap is set, and there is no store to resume; unset it to start a new cluster";
         return Err(Failure::new(Exit::Usage, why));
     }
@@ -45,21 +50,45 @@ pub(crate) async fn run(args: BootstrapArgs) -> Result<Exit, Failure> {
     let (size, grows) = (args.cluster_size, args.allow_one);
     let args = node_args(args);
     let secret = node::with_second_secret(secret, &args).await?;
+    // The node would refuse only once others have joined it with the ticket.
+    if !has_store && args.join.is_empty() && secret.as_ref().is_some_and(Secret::is_weak) {
+        return Err(weak_secret().into());
+    }
     let first = launch::start(&args, &secret, 1).await?;
-    if let Some(marker) = dir.filter(|_| args.secret_file.is_some()).map(|dir| dir.join(FOUNDER_FILE))
+    if let Some(marker) =
+        dir.as_ref().filter(|_| args.secret_file.is_some()).map(|dir| dir.join(FOUNDER_FILE))
         && let Err(error) = AtomicFile::create(&marker).and_then(AtomicFile::commit)
     {
         warn!("cannot write {}, so restart this node only with `bootstrap`: {error}", marker.display());
     }
-    let text = ticket(&first, &args, &secret, size)?;
-    ticket::print(&text)?;
-    info!(
-        "save the ticket from standard output in FILE, then start other nodes with `paxoskv node --ticket @FILE`"
-    );
+    hand_out(&ticket(&first, &args, &secret, size)?, dir.as_deref())?;
     tokio::select! {
         done = node::serve(&first, &args) => done,
         never = grow(first.cluster(), size), if grows => match never {},
     }
+}
+
+/// The ticket contains the secret, and standard output may be a service's log.
+fn hand_out(text: &str, dir: Option<&Path>) -> Result<(), Failure> {
+    let Some(dir) = dir.filter(|_| !std::io::stdout().is_terminal()) else {
+        ticket::print(text)?;
+        info!(
+            "save the ticket from standard output in FILE, then start other nodes with `paxoskv node --ticket @FILE`"
+        );
+        return Ok(());
+    };
+    let file = dir.join(TICKET_FILE);
+    match write_private(&file, format!("{text}\n").as_bytes()) {
+        Ok(()) => info!(
+            "the ticket is in {}: copy that file, then start other nodes with `paxoskv node --ticket @FILE`",
+            file.display()
+        ),
+        // A full disk must not stop a seat that has started.
+        Err(error) => {
+            warn!("cannot write {}, so get a ticket with `paxoskv ticket`: {error}", file.display())
+        }
+    }
+    Ok(())
 }
 
 /// The equivalent `node` arguments for seat 1.

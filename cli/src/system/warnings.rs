@@ -5,7 +5,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::failure::redact_tickets;
+use crate::failure::redact_credentials;
 
 /// The log target of these warnings.
 pub(crate) const TARGET: &str = "paxoskv::input";
@@ -21,7 +21,7 @@ fn held() -> MutexGuard<'static, Option<Vec<String>>> {
 }
 
 pub(crate) fn warn(message: String) {
-    let message = redact_tickets(&message);
+    let message = redact_credentials(&message);
     match &mut *held() {
         Some(held) if held.len() == MAX_HELD || held.contains(&message) => {}
         Some(held) => held.push(message),

@@ -1,6 +1,7 @@
 //! A ticket is all that a node needs to come in, and to come back.
 
 use std::net::TcpStream;
+use std::os::unix::fs::PermissionsExt;
 
 use paxoskv_core::wire::{Claim, Message, read_frame, write_frame};
 use paxoskv_core::{NodeId, Opening, Seat, StoreId};
@@ -113,10 +114,58 @@ fn bootstrap(cluster: &Cluster, options: &[&str]) -> (Process, String) {
     let name = ["bootstrap", "--cluster", cluster.name(), "--data", &data, "--listen", &at];
     let libp2p = ["--libp2p-listen", "/ip4/127.0.0.1/tcp/0"];
     let first = Process::start(&[&name[..], &libp2p, options].concat(), b"");
-    let ticket = first.prints(0);
-    // The ticket has the secret, so no log has any of the ticket.
-    assert!(!first.logs("start other nodes").contains("PAXOSKV:"));
+    let ticket = first.ticket();
+    let mode = std::fs::metadata(cluster.data(1).join("ticket")).unwrap().permissions().mode();
+    assert_eq!(mode & 0o777, 0o600);
+    // The ticket contains the secret, and both streams may go to a log.
+    assert!(!format!("{:?}", first.printed()).contains("PAXOSKV:"));
     (first, ticket)
+}
+
+#[test]
+fn a_short_secret_creates_no_cluster_but_resumes_one() {
+    let cluster = Cluster::default();
+    let [short, data] = ["short", "data"].map(|name| cluster.folder().join(name).display().to_string());
+    write_secret(&short, "fifteen letters");
+    let at = cluster.address(1);
+    let seat = ["node", "1", "--cluster-size", "1", "--listen", &at, "--data", &data];
+    let secret = ["--secret-file", &short];
+    let founder = ["bootstrap", "--listen", &at, "--memory"];
+    for command in [&seat[..], &founder, &["node", "--peers", &at, "--memory"]] {
+        let refused = run(&[command, &secret].concat());
+        assert_eq!((refused.status, refused.out.len()), (Some(2), 0), "{refused:?}");
+        assert!(refused.err.concat().contains("head -c 32 /dev/urandom"), "{refused:?}");
+    }
+    // A store does not record its secret, so this stands for a cluster that was created with the short one.
+    let node = Process::start(&seat, b"");
+    node.seats(true, 1);
+    cluster.run(1, &["put", "k", "v"]).done();
+    drop(node);
+    let node = Process::start(&[&seat[..], &secret].concat(), b"");
+    node.seats(true, 1);
+    assert_eq!(cluster.run(1, &["get", "k", "--secret-file", &short]).line(), "v");
+    let ticket = cluster.run(1, &["ticket", "--secret-file", &short]);
+    let checked = run(&["check", "--ticket", ticket.line(), "--data", &data, "--listen", &at]);
+    assert!(checked.text().contains("wrong  secret: the ticket's secret is shorter"), "{checked:?}");
+    assert_eq!(checked.status, Some(1));
+}
+
+#[test]
+fn a_pass_needs_an_expiry_and_no_empty_scope() {
+    let cluster = Cluster::default();
+    let file = cluster.folder().join("secret").display().to_string();
+    write_secret(&file, "what nobody else knows");
+    let ticket = |options: &[&str]| run(&[&["ticket", "--secret-file", &file], options].concat());
+    for (options, words) in [
+        (&["--read-only"][..], "add --for"),
+        (&["--metrics"], "add --for"),
+        (&["--for=1d", "--prefix=a/", "--prefix="], "a prefix is empty"),
+        (&["--for=1d", "--bucket="], "--bucket is empty"),
+    ] {
+        assert!(ticket(options).failed(2).contains(words), "{options:?}");
+    }
+    write_secret(&file, &"x".repeat(2 << 20));
+    assert!(ticket(&["--for=1d"]).failed(1).contains("larger than 1 MiB"));
 }
 
 #[test]
