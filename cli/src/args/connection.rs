@@ -6,21 +6,21 @@ use std::time::Duration;
 use clap::Args;
 
 use super::limits::SizeArgs;
-use super::parse::{GivenTicket, sizes, ticket};
+use super::parse::{GivenTicket, peers, sizes, ticket};
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ConnectionArgs {
-    /// A node: host:port, ws://…, wss://… or a multiaddr; repeatable [default: from the ticket, or --peers and
-    /// local ports from 7401]
+    /// A node: host:port, ws://…, wss://… or a multiaddr; repeatable [default: from the ticket, or --peers, or
+    /// else local ports from 7401]
     #[arg(long, env = "PAXOSKV_AT", value_name = "ADDR", value_delimiter = ',')]
     pub(crate) at: Vec<String>,
     /// The instances' --peers, to try without --at or a ticket; a local node of their cluster is preferred
-    #[arg(long, env = "PAXOSKV_PEERS", value_name = "ADDR", value_delimiter = ',')]
+    #[arg(long, env = "PAXOSKV_PEERS", value_name = "ADDR", value_parser = peers)]
     pub(crate) peers: Vec<String>,
     /// Expected cluster name [default: any]
     #[arg(long, env = "PAXOSKV_CLUSTER", value_name = "NAME")]
     pub(crate) cluster: Option<String>,
-    /// Expected number of seats [default: any]
+    /// Expected number of seats, unless the cluster has been reconfigured [default: any]
     #[arg(long, env = "PAXOSKV_CLUSTER_SIZE", value_name = "N", value_parser = sizes())]
     pub(crate) cluster_size: Option<u8>,
     /// File with the cluster's shared secret

@@ -4,7 +4,10 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use paxoskv::codec::Quoted;
 use paxoskv::ticket::Ticket;
+use paxoskv::ws::address::Address;
+use paxoskv::ws::peers::split;
 use paxoskv::{Generation, KeyVersion, Secret};
 
 use crate::system::secret;
@@ -37,6 +40,30 @@ pub(super) fn ttl(text: &str) -> Result<Duration, String> {
 
 pub(super) fn version(text: &str) -> Result<KeyVersion, &'static str> {
     text.parse().map_err(|_| "expected GENERATION.REVISION, like 0.3; `get --show-version` prints it")
+}
+
+/// Validates a list of addresses. An empty one would send the command to whichever cluster has the default ports.
+pub(super) fn peers(text: &str) -> Result<String, String> {
+    let peers = split(&[text.to_owned()]);
+    if peers.is_empty() {
+        return Err("expected at least one address, such as app1:7401".into());
+    }
+    for peer in &peers {
+        validate_address(peer).map_err(|why| format!("{} is not an address: {why}", Quoted(peer)))?;
+    }
+    Ok(text.to_owned())
+}
+
+fn validate_address(address: &str) -> Result<(), String> {
+    if !address.starts_with('/') {
+        return address.parse::<Address>().map(drop).map_err(|error| error.to_string());
+    }
+    cfg_select! {
+        feature = "libp2p" => {
+            address.parse::<paxoskv::libp2p::address::Address>().map(drop).map_err(|error| error.to_string())
+        }
+        _ => Err("it is a multiaddr, but this build has no libp2p".to_owned()),
+    }
 }
 
 /// The value of `erase --if-version`.

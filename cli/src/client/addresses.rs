@@ -1,10 +1,11 @@
 //! Chooses the addresses at which a command looks for its cluster.
 //!
-//! `--at` and a ticket are used as they are. Otherwise there are two sources: `--peers`, and the default ports of this
-//! machine, where another cluster may be running. A node there is used only if it has the same cluster ID as the peers
-//! or, when no peer answers, the cluster's name.
+//! `--at` and a ticket are used as they are. The default ports of this machine may belong to any cluster, so with
+//! `--peers` a node there is used only if a peer has answered with the same cluster ID.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::slice::from_ref;
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -13,12 +14,12 @@ use futures::stream::FuturesUnordered;
 use paxoskv::Secret;
 use paxoskv::host::FIRST_PORT;
 use paxoskv::ws::address::Address;
+use paxoskv::ws::peers::split;
 use paxoskv_links::Multiaddr;
 
 use super::deadline::Deadline;
-use super::identity::{Answer, accepts, identify};
+use super::identity::{Answer, Identity, accepts, identify};
 use crate::args::ConnectionArgs;
-use crate::system::warnings::warn;
 
 /// The number of local ports to try if the cluster size is unknown.
 const PORTS: u8 = 7;
@@ -72,37 +73,18 @@ pub(crate) async fn find(
     }
     let ports = 1..=u16::from(connection.cluster_size.unwrap_or(PORTS));
     let defaults: Vec<String> = ports.map(|n| format!("127.0.0.1:{}", FIRST_PORT + n)).collect();
-    let peers = usable(&connection.peers);
-    if peers.is_empty() {
+    if connection.peers.is_empty() {
         return Addresses::only(defaults);
     }
     let limit = deadline.left().map_or(STEP_TIMEOUT, |left| STEP_TIMEOUT.min(left / STEP_SHARE));
-    Search { connection, secret, limit }.choose(peers, defaults).await
+    Search { connection, secret, limit }.choose(distinct(&connection.peers), defaults).await
 }
 
-/// Splits a list as people type it. An invalid entry is no error, because a local node may still answer.
-fn usable(typed: &[String]) -> Vec<String> {
-    let mut peers: Vec<String> = Vec::new();
-    for entry in typed.iter().flat_map(|text| text.split(',')).flat_map(str::split_whitespace) {
-        if let Err(why) = validate(entry) {
-            warn(format!("the peer {entry:?} is ignored: {why}"));
-        } else if !peers.iter().any(|peer| peer == entry) {
-            peers.push(entry.to_owned());
-        }
-    }
+/// Splits a list as people type it, and drops repetitions.
+fn distinct(typed: &[String]) -> Vec<String> {
+    let (mut peers, mut seen) = (split(typed), BTreeSet::new());
+    peers.retain(|peer| seen.insert(peer.clone()));
     peers
-}
-
-fn validate(address: &str) -> Result<(), String> {
-    if !address.starts_with('/') {
-        return address.parse::<Address>().map(drop).map_err(|error| error.to_string());
-    }
-    cfg_select! {
-        feature = "libp2p" => {
-            address.parse::<paxoskv::libp2p::address::Address>().map(drop).map_err(|error| error.to_string())
-        }
-        _ => Err("it is a multiaddr, but this build has no libp2p".to_owned()),
-    }
 }
 
 /// Whether an address, URL or multiaddr is on the loopback interface.
@@ -134,57 +116,26 @@ struct Search<'a> {
 impl Search<'_> {
     async fn choose(&self, peers: Vec<String>, mut defaults: Vec<String>) -> Addresses {
         defaults.retain(|local| !is_listed(&peers, local));
-        let each = join_all(defaults.iter().map(|local| accepts(local, self.limit.min(LOCAL_TIMEOUT))));
-        let (is_open, has_peer) = tokio::join!(each, self.any_accepts(&peers));
+        let local_limit = self.limit.min(LOCAL_TIMEOUT);
+        let is_open = join_all(defaults.iter().map(|local| accepts(local, local_limit))).await;
         let open: Vec<String> =
-            defaults.iter().zip(is_open).filter(|(_, is_open)| *is_open).map(|(at, _)| at.clone()).collect();
-        if has_peer && open.is_empty() {
+            defaults.into_iter().zip(is_open).filter(|(_, is_open)| *is_open).map(|(at, _)| at).collect();
+        if open.is_empty() || !self.any_accepts(&peers).await {
             return Addresses::only(peers);
         }
-        if has_peer
-            && let Answer::Member(theirs) = identify(self.connection, self.secret, &peers, self.limit).await
-        {
-            let answers = self.ask_each(open, self.limit.min(LOCAL_TIMEOUT)).await.into_iter();
-            let is_same = |answer: &Answer| theirs.id.is_some() && *answer == Answer::Member(theirs.clone());
-            return combine(answers.filter(|(_, answer)| is_same(answer)).map(|(at, _)| at).collect(), peers);
+        let theirs = identify(self.connection, self.secret, &peers, self.limit).await;
+        if !matches!(theirs, Answer::Member(Identity { id: Some(_), .. })) {
+            return Addresses::only(peers);
         }
-        self.without_peers(peers, defaults, open).await
-    }
-
-    /// No peer has answered, so only its name tells whether a local node belongs to the cluster.
-    async fn without_peers(&self, peers: Vec<String>, defaults: Vec<String>, open: Vec<String>) -> Addresses {
-        let name = self.connection.name().unwrap_or("default");
-        let (mut local, mut has_stranger, is_vacant) = (Vec::new(), false, open.is_empty());
-        for (at, answer) in self.ask_each(open, self.limit).await {
-            match answer {
-                Answer::Member(identity) if identity.name == name => local.push(at),
-                Answer::Member(_) | Answer::Refused(_) => has_stranger = true,
-                Answer::Untrusted | Answer::Silent => {}
-            }
-        }
-        if let Some(at) = local.first() {
-            warn(format!(
-                "no peer answered, so this command uses the node of cluster {name:?} at {at}; correct --peers, or \
-                 choose a node with --at"
-            ));
-            return Addresses { preferred: local, others: peers };
-        }
-        // The cluster may be starting, at either kind of address. A node that is there but silent could be a stranger.
-        let is_safe = !has_stranger && (is_vacant || self.connection.name().is_some());
-        Addresses::only(if is_safe { [peers, defaults].concat() } else { peers })
+        let each = open.iter().map(|at| identify(self.connection, self.secret, from_ref(at), local_limit));
+        let answers = join_all(each).await;
+        let same = open.into_iter().zip(answers).filter(|(_, answer)| *answer == theirs);
+        combine(same.map(|(at, _)| at).collect(), peers)
     }
 
     async fn any_accepts(&self, addresses: &[String]) -> bool {
         let each: FuturesUnordered<_> = addresses.iter().map(|at| accepts(at, self.limit)).collect();
         each.any(std::future::ready).await
-    }
-
-    async fn ask_each(&self, addresses: Vec<String>, limit: Duration) -> Vec<(String, Answer)> {
-        let each = addresses.into_iter().map(async |at| {
-            let answer = identify(self.connection, self.secret, std::slice::from_ref(&at), limit).await;
-            (at, answer)
-        });
-        join_all(each).await
     }
 }
 
@@ -226,8 +177,16 @@ mod tests {
 
     #[test]
     fn splits_lists_as_people_type_them() {
-        let typed = [" a:1, b:2,", "wss://c\nd:4 a:1\r\n", "", "invalid"].map(String::from);
-        assert_eq!(usable(&typed), ["a:1", "b:2", "wss://c", "d:4"]);
+        let typed = [" a:1, b:2,", "wss://c\nd:4 a:1\r\n", ""].map(String::from);
+        assert_eq!(distinct(&typed), ["a:1", "b:2", "wss://c", "d:4"]);
+    }
+
+    #[test]
+    fn refuses_empty_and_invalid_peers() {
+        for peers in ["", ",\r", "a:1,invalid"] {
+            assert!(Line::try_parse_from(["paxoskv", "--peers", peers]).is_err(), "{peers}");
+        }
+        assert!(Line::try_parse_from(["paxoskv", "--peers", "a:1, b:2,\r"]).is_ok());
     }
 
     #[tokio::test]
@@ -237,13 +196,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn without_peers_a_local_node_needs_the_name() {
+    async fn uses_no_local_node_if_no_peer_answers() {
         let socket = tokio::net::TcpSocket::new_v4().unwrap();
         socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let closed = socket.local_addr().unwrap().to_string();
-        let ((_ours, local), (_demo, stranger)) = (node("default").await, node("demo").await);
-        assert_eq!(choose(&closed, &local).await, [local, closed.clone()]);
-        assert_eq!(choose(&closed, &stranger).await, [closed]);
+        let (_namesake, local) = node("default").await;
+        assert_eq!(choose(&closed, &local).await, [closed]);
     }
 
     #[test]

@@ -60,16 +60,14 @@ fn clients_use_peers_and_skip_another_cluster_on_the_default_ports() {
 }
 
 #[test]
-fn clients_use_a_local_node_of_that_name_if_no_peer_answers() {
+fn clients_use_no_local_node_if_no_peer_answers() {
     let machine = Machine::new();
-    let _local = machine.cluster("127.0.0.1:7401", "--cluster shop");
-    machine.configure("cluster = 'shop'\npeers = ['127.0.0.1:9001']");
-    let printed = machine.run("get where --config c.toml");
-    assert_eq!((printed.status, printed.line()), (Some(0), "127.0.0.1:7401"));
-    assert!(printed.err.concat().contains("no peer answered"), "{printed:?}");
-
-    let stranger = machine.run("get where --peers 127.0.0.1:9001 --timeout 3s");
-    assert!(stranger.status == Some(4) && stranger.out.is_empty(), "{stranger:?}");
+    let _local = machine.cluster("127.0.0.1:7401", "");
+    machine.configure("peers = ['127.0.0.1:9001']\ntimeout = '1s'");
+    for line in ["get where", "lock job -- echo ran"] {
+        let printed = machine.run(&format!("--config c.toml {line}"));
+        assert!(printed.failed(4).contains("127.0.0.1:9001") && printed.out.is_empty(), "{printed:?}");
+    }
 }
 
 #[test]
