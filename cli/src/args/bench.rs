@@ -3,12 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
 
 use super::call::CallArgs;
 use super::connection::ConnectionArgs;
 use super::parse::seconds;
 
 #[derive(Args, Clone, Debug)]
+#[command(after_help = "\
+A run writes into a droppable bucket of its own, whose name it prints first. It drops the bucket at the end, also \
+after Ctrl-C or an error. It stops and fails as soon as the store is full.")]
 pub(crate) struct BenchArgs {
     /// Concurrent clients, each with one request in flight
     #[arg(long, env = "PAXOSKV_CLIENTS", value_name = "N", default_value_t = 16,
@@ -24,8 +28,11 @@ pub(crate) struct BenchArgs {
     /// Size of the key pool [default: a new 16-byte key and a 64-byte value per put]
     #[arg(long, env = "PAXOSKV_KEYS", value_name = "K", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) keys: Option<u64>,
-    /// Prefix for the keys of --keys [default: unique to the run]
-    #[arg(long, env = "PAXOSKV_KEYS_PREFIX", requires = "keys")]
+    /// Bucket to write into and keep; a new one is droppable [default: a temporary one]
+    #[arg(long, env = "PAXOSKV_BENCH_BUCKET", value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) bucket: Option<String>,
+    /// Prefix for the keys of --keys, which runs with the same --bucket then share [default: unique to the run]
+    #[arg(long, env = "PAXOSKV_KEYS_PREFIX", requires = "keys", requires = "bucket")]
     pub(crate) prefix: Option<String>,
     /// Percentage of gets [default: 50, or less to make room for --swaps]
     #[arg(long, env = "PAXOSKV_GETS", value_name = "PERCENT",

@@ -205,8 +205,10 @@ impl Nemesis {
         std::fs::remove_file(&history).ok();
         // It begins once it has reached these, and finds the others by itself.
         let all = self.everywhere();
+        // In a plain bucket, puts can be permanent.
+        until("a bucket", || self.run(&["bucket", "create", "load"], &all));
         let mut arguments = vec!["bench", "--seconds", "86400", "--timeout", "30s", "--history", &history];
-        arguments.extend(load.split(' ').chain(["--secret-file", &secret, "--at", &all]));
+        arguments.extend(load.split(' ').chain(["--bucket", "load", "--secret-file", &secret, "--at", &all]));
         let load = self.network.start(CLIENTS, &arguments);
         until("clients", || (std::fs::metadata(&history).ok()?.len() > 0).then_some(()));
         act(self);

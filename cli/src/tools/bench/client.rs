@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::future::{FusedFuture, FutureExt};
 use paxoskv::{Chosen, Cluster, Error, KeyVersion, NativeNode};
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::history::{Answer, Expected, Line, Writer};
 use super::plan::{Call, Calls, Mode, Plan};
@@ -17,19 +17,22 @@ use super::report::{Kind, Report};
 /// The delay after an immediate error, to avoid a busy loop.
 const ERROR_BACKOFF: Duration = Duration::from_millis(20);
 
+/// How long to wait for requests in flight at the end. A put that arrived after the bucket was dropped would create it
+/// again.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
+
 pub(super) struct Client {
     pub(super) number: u32,
     pub(super) node: NativeNode,
     pub(super) plan: Plan,
+    pub(super) bucket: String,
     pub(super) timeout: Duration,
     /// The origin of all clients' timestamps.
     pub(super) start: Instant,
     /// When to stop sending requests.
     pub(super) end: Instant,
-    /// When to abandon requests in flight.
-    pub(super) drain_deadline: Instant,
-    /// Set to stop the client early.
-    pub(super) stopped: watch::Receiver<bool>,
+    /// Set to stop all clients early.
+    pub(super) stop: watch::Sender<bool>,
     /// The number of finished requests, across all clients.
     pub(super) done: Arc<AtomicU64>,
     /// Shared by all clients, because its histograms take half a megabyte.
@@ -40,18 +43,21 @@ pub(super) struct Client {
 impl Client {
     pub(super) async fn run(self) {
         let mut calls = Calls::new(self.plan.clone(), self.number);
-        let (mut stopped, drain_deadline) = (self.stopped.clone(), self.drain_deadline);
+        let (mut stopped, end) = (self.stop.subscribe(), self.end);
         // Shared by all requests, since registering a timer for each would distort the measurement.
         let abandoned = async move {
-            timeout_at(drain_deadline, stopped.wait_for(|stopped| *stopped)).await.ok();
+            timeout_at(end, stopped.wait_for(|stopped| *stopped)).await.ok();
+            sleep(DRAIN_TIMEOUT).await;
         };
         let mut abandoned = pin!(abandoned.fuse());
-        while Instant::now() < self.end && !abandoned.is_terminated() && !*self.stopped.borrow() {
+        while Instant::now() < self.end && !abandoned.is_terminated() && !*self.stop.borrow() {
             let call = calls.next();
             let called = Instant::now();
             let result = tokio::select! {
                 biased;
-                result = perform(self.node.cluster(), &call, self.timeout) => result.map_err(|e| e.to_string()),
+                result = perform(self.node.cluster(), &call, &self.bucket, self.timeout) => {
+                    result.inspect_err(|error| self.stop_if_full(error)).map_err(|error| error.to_string())
+                }
                 () = &mut abandoned => Err("pending at the end".into()),
             };
             let returned = Instant::now();
@@ -65,8 +71,16 @@ impl Client {
                 history.write(self.line(call, called, returned, result));
             }
             if failed && returned - called < ERROR_BACKOFF {
-                tokio::time::sleep(ERROR_BACKOFF).await;
+                sleep(ERROR_BACKOFF).await;
             }
+        }
+    }
+
+    /// While the store is full, the application cannot write either.
+    fn stop_if_full(&self, error: &Error) {
+        if matches!(error, Error::StoreFull { .. }) {
+            self.stop.send_replace(true);
+            self.report.lock().unwrap_or_else(PoisonError::into_inner).store_full = Some(error.clone());
         }
     }
 
@@ -111,10 +125,10 @@ fn kind(call: &Call) -> Kind {
     }
 }
 
-async fn perform(cluster: &Cluster, call: &Call, timeout: Duration) -> Result<Answer, Error> {
+async fn perform(cluster: &Cluster, call: &Call, bucket: &str, timeout: Duration) -> Result<Answer, Error> {
     match call {
         Call::Put { key, value, mode } => {
-            let put = cluster.put(key, value).timeout(timeout);
+            let put = cluster.put(key, value).bucket(bucket).timeout(timeout);
             let put = match mode {
                 Mode::Permanent => put,
                 Mode::Erasable => put.erasable(),
@@ -122,16 +136,18 @@ async fn perform(cluster: &Cluster, call: &Call, timeout: Duration) -> Result<An
             };
             Ok(Answer::found(Some(put.await?.found())))
         }
-        Call::Get { key } => Ok(Answer::found(cluster.get(key).timeout(timeout).await?.as_ref())),
+        Call::Get { key } => {
+            Ok(Answer::found(cluster.get(key).bucket(bucket).timeout(timeout).await?.as_ref()))
+        }
         Call::Erase { key, expected } => {
-            let mut erase = cluster.erase(key).timeout(timeout);
+            let mut erase = cluster.erase(key).bucket(bucket).timeout(timeout);
             if let Some(version) = expected {
                 erase = erase.if_version(*version);
             }
             Ok(Answer { erased: Some(erase.await?), ..Answer::default() })
         }
         Call::Swap { key, value, expected } => {
-            let chosen = cluster.swap(key, *expected, value).timeout(timeout).await?;
+            let chosen = cluster.swap(key, *expected, value).bucket(bucket).timeout(timeout).await?;
             let won = Some(chosen.as_ref().is_some_and(Chosen::won));
             Ok(Answer { won, ..Answer::found(chosen.as_ref().map(Chosen::found)) })
         }

@@ -2,11 +2,13 @@
 //!
 //! | Module | Purpose |
 //! |---|---|
+//! | `bucket` | Creating and dropping the run's bucket |
 //! | `client` | One client's request loop |
 //! | `plan` | The workload: operations, keys and values |
 //! | `history` | A log of requests, for linearizability checkers |
 //! | `report` | Throughput and latency statistics |
 
+mod bucket;
 mod client;
 mod history;
 mod plan;
@@ -29,7 +31,8 @@ use crate::client::identity::accepts;
 use crate::client::{addresses, observer, oneshot};
 use crate::failure::{Exit, Failure};
 use crate::output;
-use crate::system::signals;
+use crate::system::signals::{self, Signals};
+use bucket::Bucket;
 use client::Client;
 use history::History;
 use plan::Plan;
@@ -38,32 +41,48 @@ use report::Report;
 /// The connect timeout for probing local ports.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// How long to wait for requests still in flight at the end of the run.
-const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
-
 /// Runs the benchmark.
 pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
     let plan = Plan::new(&args)?;
     let history = args.history.as_deref().map(History::create).transpose()?;
-    let call_timeout = args.call.timeout.unwrap_or(TIMEOUT);
-    let nodes = connect(&args, call_timeout).await?;
+    let nodes = connect(&args, args.call.timeout.unwrap_or(TIMEOUT)).await?;
+    let cluster = nodes.first().ok_or_else(|| Failure::error("there is no address to connect to"))?.cluster();
     let mut signals = signals::listen()?;
+    let bucket = Bucket::choose(&args)?;
+    let measured = match bucket.create(cluster).await {
+        Ok(()) => measure(&args, &nodes, &bucket.name, plan, history, &mut signals).await,
+        Err(failure) => Err(failure),
+    };
+    // Even a creation that has failed may have taken effect.
+    let cleaned = bucket.clean_up(cluster).await;
+    timeout(Duration::from_secs(1), join_all(nodes.iter().map(|node| node.leave()))).await.ok();
+    cleaned.and(measured)
+}
 
+/// Runs the clients, and prints their results.
+async fn measure(
+    args: &BenchArgs,
+    nodes: &[NativeNode],
+    bucket: &str,
+    plan: Plan,
+    history: Option<History>,
+    signals: &mut Signals,
+) -> Result<(), Failure> {
     let done = Arc::new(AtomicU64::new(0));
     let report = Arc::new(Mutex::new(Report::default()));
     let start = Instant::now();
     let end = start + Duration::from_secs_f64(args.seconds);
-    let (stop, stopped) = tokio::sync::watch::channel(false);
+    let (stop, _) = tokio::sync::watch::channel(false);
     let clients = (0..args.clients).zip(nodes.iter().cycle()).map(|(number, node)| {
         let client = Client {
             number,
             node: node.clone(),
             plan: plan.clone(),
-            timeout: call_timeout,
+            bucket: bucket.to_owned(),
+            timeout: args.call.timeout.unwrap_or(TIMEOUT),
             start,
             end,
-            drain_deadline: end + DRAIN_TIMEOUT,
-            stopped: stopped.clone(),
+            stop: stop.clone(),
             done: done.clone(),
             report: report.clone(),
             history: history.as_ref().map(History::writer),
@@ -92,7 +111,6 @@ pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
     if let Some(history) = history {
         history.finish()?;
     }
-    timeout(Duration::from_secs(1), join_all(nodes.iter().map(|node| node.leave()))).await.ok();
     let report = report.lock().unwrap_or_else(PoisonError::into_inner);
     output::line(&report.render(took, args.clients, args.call.json))?;
     report.failure().map_or(Ok(()), Err)

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
+use paxoskv::Error;
 use paxoskv::json::ordered::{Json, Map, object};
 
 use crate::failure::{Exit, Failure};
@@ -45,6 +46,8 @@ pub(super) struct Report {
     stats: [Stats; KINDS.len()],
     /// Swaps that found another version or a vacant key. They count as successful requests.
     pub(super) lost_swaps: u64,
+    /// The error that has ended the run early.
+    pub(super) store_full: Option<Error>,
 }
 
 impl Report {
@@ -100,8 +103,12 @@ impl Report {
         if as_json { Json::Object(object).to_string() } else { lines.join("\n") }
     }
 
-    /// Returns a failure if no request succeeded.
+    /// Returns a failure if the store was full, or no request succeeded.
     pub(super) fn failure(&self) -> Option<Failure> {
+        if let Some(error) = self.store_full.clone() {
+            let message = format!("{error}; the run has stopped, so use fewer --seconds or a pool of --keys");
+            return Some(Failure { message, ..error.into() });
+        }
         if self.stats.iter().any(|stats| stats.count() > 0) {
             return None;
         }

@@ -1,6 +1,5 @@
 //! Checks the disk's sync latency.
 
-use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -44,23 +43,18 @@ fn check_latency(found: String, took: Duration) -> Finding {
     }
 }
 
+/// The file has no name, so an interrupted check leaves nothing behind.
 fn time_write(dir: &Path) -> io::Result<Duration> {
-    let path = dir.join(format!(".paxoskv-check-{}", std::process::id()));
-    let measure = || {
-        let mut file = File::create(&path)?;
-        let mut times = Vec::new();
-        for _ in 0..WRITES {
-            let start = Instant::now();
-            file.write_all(&[0; 512])?;
-            file.sync_data()?;
-            times.push(start.elapsed());
-        }
-        times.sort_unstable();
-        Ok(times[times.len() / 2])
-    };
-    let measured = measure();
-    fs::remove_file(&path).ok();
-    measured
+    let mut file = tempfile::tempfile_in(dir)?;
+    let mut times = Vec::new();
+    for _ in 0..WRITES {
+        let start = Instant::now();
+        file.write_all(&[0; 512])?;
+        file.sync_data()?;
+        times.push(start.elapsed());
+    }
+    times.sort_unstable();
+    Ok(times[times.len() / 2])
 }
 
 #[cfg(unix)]

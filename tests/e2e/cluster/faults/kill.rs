@@ -11,6 +11,9 @@ use serde_json::Value as Json;
 
 also_over_libp2p!(nothing_is_lost_and_histories_are_linearizable,);
 
+/// The benchmarks' bucket. It is plain, so that their puts can be permanent.
+const BUCKET: &str = "load";
+
 /// How often each seat is killed.
 const ROUNDS: usize = 2;
 
@@ -66,7 +69,7 @@ fn everything_is_on_each_seat(cluster: &Cluster, acknowledged: &BTreeMap<String,
     for seat in 1..=3 {
         // A seat that was away learns what it missed in the background.
         until("all keys", || {
-            let listed = cluster.run(seat, &["keys", "--json"]).done();
+            let listed = cluster.run(seat, &["keys", "--json", "--bucket", BUCKET]).done();
             let listed: BTreeMap<String, Json> = listed
                 .out
                 .iter()
@@ -85,7 +88,7 @@ fn everything_is_on_each_seat(cluster: &Cluster, acknowledged: &BTreeMap<String,
         });
         // A listing is what the seat has learned; a get asks a quorum.
         for (key, answer) in acknowledged.iter().step_by(acknowledged.len() / 5) {
-            let now = cluster.json(seat, &["get", key]);
+            let now = cluster.json(seat, &["get", key, "--bucket", BUCKET]);
             assert_eq!(
                 (&now["value"], &now["generation"]),
                 (&answer["value"], &answer["generation"]),
@@ -97,16 +100,12 @@ fn everything_is_on_each_seat(cluster: &Cluster, acknowledged: &BTreeMap<String,
 
 /// A benchmark that goes on until it is interrupted, at all seats.
 pub(crate) fn load(cluster: &Cluster, file: &Path, options: &str) -> Process {
-    load_by(&[], &[1, 2, 3].map(|seat| cluster.address(seat)), file, options)
-}
-
-/// The same at these addresses, by a command that becomes the program.
-pub(crate) fn load_by(by: &[String], addresses: &[String], file: &Path, options: &str) -> Process {
+    cluster.run(1, &["bucket", "create", BUCKET, "--timeout", "30s"]).done();
     let file = file.display().to_string();
+    let at = [1, 2, 3].map(|seat| cluster.address(seat)).join(",");
     let mut arguments = vec!["bench", "--seconds", "600", "--timeout", "30s", "--history", &file];
-    arguments.extend(options.split(' '));
-    arguments.extend(addresses.iter().flat_map(|address| ["--at", address]));
-    Process::start_by(by, &arguments, b"")
+    arguments.extend(options.split(' ').chain(["--bucket", BUCKET, "--at", &at]));
+    Process::start(&arguments, b"")
 }
 
 pub(crate) fn length(file: &Path) -> u64 {

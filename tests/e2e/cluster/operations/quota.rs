@@ -29,6 +29,15 @@ fn a_full_cluster_catches_up_restarts_backs_up_and_recovers_by_erasing() {
 }
 
 #[test]
+fn bench_stops_at_a_full_store_and_frees_it() {
+    let mut cluster = Cluster::new(&["--quota", "50KB"]);
+    cluster.start_by(&cluster.arguments(1).with("--cluster-size", 1)).seats(true, 1);
+    let bench = cluster.run(1, &["bench", "--seconds", "600", "--clients", "2", "--timeout", "50s"]);
+    assert!(bench.failed(1).contains("the store is full"), "{bench:?}");
+    cluster.run(1, &["put", "config", &"v".repeat(2_000)]).done();
+}
+
+#[test]
 fn errors_status_and_check_name_the_seat_that_limits_the_cluster() {
     let mut cluster = Cluster::default();
     (1..=2).for_each(|seat| _ = cluster.start(seat));
