@@ -166,9 +166,10 @@ pub(crate) struct SessionArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ListingArgs {
-    /// Wait for a quorum or fail, instead of printing a stale list with a warning
-    #[arg(long, env = "PAXOSKV_CONSISTENT", action = ArgAction::SetTrue, conflicts_with = "local")]
-    pub(crate) consistent: bool,
+    /// Wait for a quorum or fail, which is the default
+    #[arg(id = "consistent", long = "consistent", env = "PAXOSKV_CONSISTENT", action = ArgAction::SetTrue,
+          conflicts_with = "local")]
+    pub(crate) _consistent: bool,
     /// Read from one seat without a quorum; the result can be stale
     #[arg(long, env = "PAXOSKV_LOCAL", action = ArgAction::SetTrue)]
     pub(crate) local: bool,

@@ -3,6 +3,7 @@
 use futures::TryStreamExt;
 use futures::future::try_join_all;
 use paxoskv::calls::Keys;
+use paxoskv::codec::Escaped;
 use paxoskv::json;
 use paxoskv::json::ordered::{Json, objects};
 use paxoskv::recipes::LockMode;
@@ -13,12 +14,11 @@ use crate::args::{KeysArgs, ListingArgs, LocksArgs, SessionsArgs};
 use crate::failure::Failure;
 use crate::output;
 use crate::output::spool::Spool;
-use crate::system::warnings;
 
 /// Prints the keys with a prefix.
 pub(crate) async fn keys(cluster: &Cluster, args: &KeysArgs, deadline: Deadline) -> Result<(), Failure> {
     let out = Spool::start(std::io::stdout()).map_err(output::failed)?;
-    let listed = spool_keys(&with_warnings(cluster), args, deadline, &out).await;
+    let listed = spool_keys(cluster, args, deadline, &out).await;
     out.drain().await.map_err(output::failed).and(listed)
 }
 
@@ -29,19 +29,17 @@ async fn spool_keys(
     out: &Spool,
 ) -> Result<(), Failure> {
     let list = |deadline| configure(cluster.keys(&args.prefix).bucket(&args.bucket), &args.listing, deadline);
-    let (mut keys, mut is_stale) = (list(deadline), false);
+    let mut keys = list(deadline);
     while let Some(listed) = keys.try_next().await? {
-        is_stale |= keys.is_stale();
         let line = match args.call.json {
-            true => json_line(objects::listed(&listed), is_stale),
+            true => Escaped(&objects::listed(&listed).to_string()).to_string(),
             false => json::display_key(listed.key.cbor()),
         };
         out.line(line).map_err(output::failed)?;
         if out.is_full() {
             deadline.excluding(out.drain()).await.map_err(output::failed)?;
             // A listing's deadline cannot move, so another one continues it.
-            let rest = list(deadline).after(listed.key);
-            keys = if is_stale { rest.local() } else { rest };
+            keys = list(deadline).after(listed.key);
         }
     }
     Ok(())
@@ -49,17 +47,15 @@ async fn spool_keys(
 
 /// Prints all held locks and all elections that have a leader.
 pub(crate) async fn locks(cluster: &Cluster, args: &LocksArgs, deadline: Deadline) -> Result<(), Failure> {
-    let cluster = with_warnings(cluster);
     let sources = [("lock", cluster.locks()), ("election", cluster.elections())];
-    let Collected { items, is_stale } = collect(sources, &args.listing, deadline).await?;
-    for (kind, held) in items {
+    for (kind, held) in collect(sources, &args.listing, deadline).await? {
         let mut held = objects::held(&held);
         if args.call.json {
             held[kind] = held["name"].clone();
             if let Json::Object(members) = &mut held {
                 members.swap_remove("name");
             }
-            output::line(&json_line(held, is_stale))?;
+            output::line(&held.to_string())?;
         } else {
             let session = held["session"].as_str().unwrap_or("no session");
             output::line(&format!("{kind} {}  {session}", describe(&held, "name")))?;
@@ -74,13 +70,11 @@ pub(crate) async fn sessions(
     args: &SessionsArgs,
     deadline: Deadline,
 ) -> Result<(), Failure> {
-    let cluster = with_warnings(cluster);
     let keys = cluster.keys("").bucket(&args.bucket);
     let sources = [("lock", cluster.locks()), ("election", cluster.elections()), ("key", keys)];
-    let Collected { items, is_stale } = collect(sources, &args.listing, deadline).await?;
-    for session in objects::sessions(items) {
+    for session in objects::sessions(collect(sources, &args.listing, deadline).await?) {
         if args.call.json {
-            output::line(&json_line(session, is_stale))?;
+            output::line(&session.to_string())?;
             continue;
         }
         output::line(session["session"].as_str().unwrap_or_default())?;
@@ -93,40 +87,21 @@ pub(crate) async fn sessions(
     Ok(())
 }
 
-fn with_warnings(cluster: &Cluster) -> Cluster {
-    cluster.warn_with(|text| warnings::warn(text.into()))
-}
-
 fn configure(keys: Keys, args: &ListingArgs, deadline: Deadline) -> Keys {
-    let keys = if args.consistent { keys.consistent() } else { keys };
     let keys = if args.local { keys.local() } else { keys };
     timed!(keys, deadline)
 }
 
-/// The items of several listings, each with its kind.
-struct Collected {
-    items: Vec<(&'static str, Listed)>,
-    is_stale: bool,
-}
-
-/// Runs the listings together, so that they share one round trip.
+/// Runs the listings together, so that they share one round trip. Returns each item with its kind.
 async fn collect<const N: usize>(
     sources: [(&'static str, Keys); N],
     args: &ListingArgs,
     deadline: Deadline,
-) -> Result<Collected, Failure> {
-    let mut sources = sources.map(|(kind, keys)| (kind, configure(keys, args, deadline)));
-    let lists: Vec<Vec<Listed>> =
-        try_join_all(sources.each_mut().map(|(_, keys)| keys.try_collect())).await?;
-    let items = sources.iter().zip(lists).flat_map(|((kind, _), list)| std::iter::repeat(*kind).zip(list));
-    Ok(Collected { items: items.collect(), is_stale: sources.iter().any(|(_, keys)| keys.is_stale()) })
-}
-
-fn json_line(mut object: Json, is_stale: bool) -> String {
-    if is_stale {
-        object["stale"] = Json::Bool(true);
-    }
-    object.to_string()
+) -> Result<Vec<(&'static str, Listed)>, Failure> {
+    let lists = sources.map(|(kind, keys)| {
+        configure(keys, args, deadline).map_ok(move |listed| (kind, listed)).try_collect::<Vec<_>>()
+    });
+    Ok(try_join_all(lists).await?.into_iter().flatten().collect())
 }
 
 /// Formats a holder as `printer  token 4  anna@laptop  since 2026-12-20T07:25:00Z`. `name` is the field that has the
