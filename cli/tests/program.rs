@@ -122,22 +122,13 @@ fn errors_are_json_where_json_is_wanted() {
 }
 
 #[test]
-fn a_file_comes_back_as_it_was() {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    let contents: Vec<u8> = (0..=255).chain(*b"\r\n\n").collect();
-    std::fs::write(file.path(), &contents).unwrap();
-    let script =
-        format!("put f '@{}' --raw\nput g 7 --text\nget f --raw\nget g --raw", file.path().display());
-    let output = paxoskv(&["demo"], &script);
-    assert!(output.status.success(), "{output:?}");
-    assert!(output.stdout.ends_with(&[&contents[..], b"7"].concat()), "{output:?}");
-}
-
-#[test]
 fn input_above_any_limit_does_not_misstate_the_limit() {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    file.as_file().set_len(100 << 20).unwrap();
-    let line = error(&["set", "k", &format!("@{}", file.path().display()), "--at", &free_address()], 2);
+    let file = tempfile::tempfile().unwrap();
+    file.set_len(100 << 20).unwrap();
+    let mut set = command(env!("CARGO_BIN_EXE_paxoskv"));
+    let output = set.args(["set", "k", "-", "--at", &free_address()]).stdin(file).output().unwrap();
+    let line = text(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{line}");
     assert!(line.contains("more than 64 MiB") && line.contains("1MiB by default"), "{line}");
 }
 
@@ -151,6 +142,28 @@ fn what_is_listed_can_be_typed() {
     let mut keys = lines.split_off(4);
     keys.sort_unstable();
     assert_eq!(keys, ["\"1\"", "\"\\u001b[2J\"", "1", "117.63331139400017"]);
+}
+
+#[test]
+fn names_reach_no_output_with_control_characters() {
+    let name = "name\x1b[31m\u{9b}\nERROR forged";
+    let key = name.replace('\n', "");
+    let script = format!("get '{key}'\nget '{key}' --json\nbucket drop '{key}'\nstatus\n");
+    for format in ["text", "json"] {
+        let node =
+            ["node", "1", "--cluster-size=1", "--memory", "--listen=127.0.0.1:0", "--shell", "--log=info"];
+        let output = paxoskv(&[&node[..], &["--cluster", name, "--log-format", format]].concat(), &script);
+        let printed = text(&[output.stdout, output.stderr].concat());
+        assert!(printed.contains(r"absent: name\u001b[31m\u009bERROR forged has no value"), "{printed}");
+        assert!(printed.contains(r"of cluster name\u001b[31m\u009b\nERROR forged"), "{printed}");
+        assert!(!printed.contains(['\x1b', '\u{9b}']) && !printed.contains("\nERROR"), "{printed:?}");
+    }
+}
+
+#[test]
+fn a_piped_value_keeps_its_control_characters() {
+    let output = paxoskv(&["demo", "--cluster-size", "1"], "put k 'a\x1b[2J\tb'\nget k --raw");
+    assert_eq!(text(&output.stdout), "a\x1b[2J\tb\na\x1b[2J\tb");
 }
 
 #[test]
@@ -269,7 +282,16 @@ fn a_file_does_not_change_what_only_looks_like_its_options() {
     let file = folder.path().join("options");
     std::fs::write(&file, "prefix = 'users/'\nbucket = 'shop'\n").unwrap();
     let free = free_address();
-    let options = ["--at", &free, "--timeout", "300ms", "--config", file.to_str().unwrap()];
+    let options = [
+        "--at",
+        &free,
+        "--timeout",
+        "300ms",
+        "--log",
+        "paxoskv::input=info",
+        "--config",
+        file.to_str().unwrap(),
+    ];
     // A pass for these keys would need no node. A benchmark with this prefix would need --keys.
     for command in ["ticket", "bench"] {
         let output = paxoskv(&[&[command], options.as_slice()].concat(), "");

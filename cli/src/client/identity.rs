@@ -4,6 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use paxoskv::admin::ClusterId;
+use paxoskv::codec::Quoted;
 use paxoskv::ws::address::Address;
 use paxoskv::{Error, Secret};
 use tokio::net::TcpStream;
@@ -26,8 +27,8 @@ pub(crate) struct Identity {
 impl fmt::Display for Identity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.id {
-            Some(id) => write!(f, "{:?} with ID {id}", self.name),
-            None => write!(f, "{:?}", self.name),
+            Some(id) => write!(f, "{} with ID {id}", Quoted(&self.name)),
+            None => write!(f, "{}", Quoted(&self.name)),
         }
     }
 }

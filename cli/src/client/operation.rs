@@ -5,6 +5,7 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use paxoskv::admin::{SeatState, SeatStatus};
 use paxoskv::calls::ChangeSeats;
+use paxoskv::codec::Quoted;
 use paxoskv::types::{Bucket, BucketKind};
 use paxoskv::{Cluster, Error, Value};
 
@@ -196,7 +197,7 @@ async fn create_bucket(
         BucketKind::Droppable => "droppable",
     };
     if (kind == "droppable") != args.droppable {
-        return Err(Failure::error(format!("bucket {:?} already exists and is {kind}", args.name)));
+        return Err(Failure::error(format!("bucket {} already exists and is {kind}", Quoted(&args.name))));
     }
     output::line(&if args.call.json { format!(r#"{{"bucket":"{kind}"}}"#) } else { kind.to_owned() })
 }
@@ -213,7 +214,7 @@ async fn drop_bucket(cluster: &Cluster, args: &DropBucketArgs, deadline: Deadlin
             if args.call.json {
                 output::line(r#"{"dropped":false}"#)?;
             }
-            Err(Failure::new(Exit::Absent, format!("bucket {:?} does not exist", args.name)))
+            Err(Failure::new(Exit::Absent, format!("bucket {} does not exist", Quoted(&args.name))))
         }
         Err(Error::InvalidArgument { why }) => Err(Failure::not_allowed(why)),
         Err(error) => Err(error.into()),

@@ -1,14 +1,22 @@
 //! Writes logs and errors to standard error, or above the shell's prompt.
+//!
+//! Control characters are escaped here, so that no name can forge a line or control the terminal. Only [`print()`] and
+//! [`print_now`] keep line breaks, so their callers escape any names.
 
+use std::fmt;
 use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use paxoskv::codec::{Escaped, Quoted};
+use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::fmt::format::{DefaultFields, FormatFields, Writer};
 use tracing_subscriber::prelude::*;
 
 use super::lines::Lines;
+use super::printable;
 use crate::args::LogFormat;
 use crate::failure::{Exit, Failure};
 use crate::system::warnings;
@@ -24,13 +32,17 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// Installs the log subscriber. The filter is `filter`, or else `RUST_LOG`, or else `default`.
 pub(crate) fn init(filter: Option<&str>, default: &str, format: LogFormat) -> Result<(), Failure> {
     let filter = filter.filter(|filter| !filter.is_empty());
-    let from_environment = std::env::var("RUST_LOG").ok().filter(|filter| !filter.is_empty());
+    let from_environment = std::env::var("RUST_LOG").ok().map(|filter| filter.trim().to_owned());
+    let from_environment = from_environment.filter(|filter| !filter.is_empty());
     let source = if filter.is_some() { "--log" } else { "RUST_LOG" };
     let filter = filter.map(str::to_owned).or(from_environment).unwrap_or_else(|| default.to_owned());
     let mut parsed: Targets = filter.parse().map_err(|e| {
         Failure::new(
             Exit::Usage,
-            format!("{source}: {filter:?} is not a valid log filter ({e}); try info or paxoskv=debug"),
+            format!(
+                "{source}: {} is not a valid log filter ({e}); try info or paxoskv=debug",
+                Quoted(&filter)
+            ),
         )
     })?;
     // A filter that names only other modules, perhaps for another program, must not hide warnings about the input.
@@ -42,9 +54,9 @@ pub(crate) fn init(filter: Option<&str>, default: &str, format: LogFormat) -> Re
     let log = tracing_subscriber::fmt::layer().with_target(false);
     let variable = |name| std::env::var(name).unwrap_or_default();
     let coloured = io::stderr().is_terminal() && has_colours(&variable("NO_COLOR"), &variable("TERM"));
-    let log = log.with_ansi(coloured).with_writer(|| Output);
+    let log = log.with_ansi(coloured).with_writer(move || Output(format));
     let log = match format {
-        LogFormat::Text => log.boxed(),
+        LogFormat::Text => log.fmt_fields(EscapedFields).boxed(),
         LogFormat::Json => log.json().flatten_event(true).boxed(),
     };
     tracing_subscriber::registry().with(log.with_filter(parsed)).init();
@@ -66,6 +78,10 @@ pub(crate) fn set_prompt(printer: Option<Arc<Lines>>) {
 
 /// Queues newline-terminated lines without blocking. They appear above the prompt if there is one.
 pub(crate) fn print(lines: String) {
+    queue(printable(&lines));
+}
+
+fn queue(lines: String) {
     let prompt = PROMPT.lock().unwrap_or_else(PoisonError::into_inner);
     let left = match &*prompt {
         Some(printer) => printer.push(lines).err(),
@@ -86,7 +102,7 @@ pub(crate) fn report(failure: &Failure) -> i32 {
     if failure.exit != Exit::Done
         && let Some(line) = failure.line(JSON.load(Ordering::Relaxed), &warnings::take())
     {
-        print_now(&line);
+        print_now(&Escaped(&line).to_string());
     }
     failure.exit as i32
 }
@@ -101,7 +117,7 @@ pub(crate) fn report_warnings() {
 
 /// Prints a line to standard error, bypassing the prompt, and flushes it.
 pub(crate) fn print_now(line: &str) {
-    to_standard_error(format!("{line}\n"));
+    to_standard_error(printable(line) + "\n");
     flush();
 }
 
@@ -139,12 +155,28 @@ fn write(lines: String) {
     io::stderr().write_all(lines.as_bytes()).ok();
 }
 
+/// Formats the fields of a text event or span. The rest of the line may have colours, so it cannot be escaped.
+struct EscapedFields;
+
+impl<'writer> FormatFields<'writer> for EscapedFields {
+    fn format_fields<R: RecordFields>(&self, mut writer: Writer<'writer>, fields: R) -> fmt::Result {
+        let mut text = String::new();
+        DefaultFields::new().format_fields(Writer::new(&mut text), fields)?;
+        write!(writer, "{}", Escaped(&text))
+    }
+}
+
 /// The subscriber's writer. Each write is one complete event.
-struct Output;
+struct Output(LogFormat);
 
 impl Write for Output {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
-        print(String::from_utf8_lossy(event).into_owned());
+        let line = String::from_utf8_lossy(event);
+        queue(match self.0 {
+            LogFormat::Text => line.into_owned(),
+            // JSON escapes only the control characters below U+0020.
+            LogFormat::Json => printable(&line),
+        });
         Ok(event.len())
     }
     fn flush(&mut self) -> io::Result<()> {

@@ -11,10 +11,11 @@ pub(super) mod logs;
 pub(super) mod spool;
 
 use std::collections::BTreeSet;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 
 use bytesize::ByteSize;
 use paxoskv::admin::{SavedKey, SeatRelease, SeatStatus, Status, Usage};
+use paxoskv::codec::Escaped;
 use paxoskv::json;
 use paxoskv::json::ordered::{Json, object, objects};
 use paxoskv::types::{Expiry, SessionId};
@@ -26,8 +27,21 @@ use super::failure::{Exit, Failure};
 
 /// Prints one line. If the pipe is closed, as in `paxoskv keys | head`, returns a failure with status 0, which ends the
 /// command silently.
+///
+/// A value stays exact, unless it goes to a terminal. Callers escape names.
 pub(crate) fn line(text: &str) -> Result<(), Failure> {
-    bytes(format!("{text}\n").as_bytes())
+    let line = format!("{text}\n");
+    let line = if io::stdout().is_terminal() { printable(&line) } else { line };
+    bytes(line.as_bytes())
+}
+
+/// Escapes the control characters of `text`, except for line breaks and tabs.
+fn printable(text: &str) -> String {
+    let escape = |piece: &str| {
+        let (content, layout) = piece.split_at(piece.trim_end_matches(['\n', '\t']).len());
+        format!("{}{layout}", Escaped(content))
+    };
+    text.split_inclusive(['\n', '\t']).map(escape).collect()
 }
 
 /// Prints the raw bytes or text of a value, without a newline.
@@ -37,7 +51,7 @@ pub(crate) fn content(cbor: &[u8]) -> Result<(), Failure> {
     bytes(&content.ok_or_else(|| Failure::error(message))?)
 }
 
-/// Like [`line()`], without a newline.
+/// Like [`line()`], without a newline or any escaping.
 pub(crate) fn bytes(bytes: &[u8]) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     out.write_all(bytes).and_then(|()| out.flush()).map_err(failed)
@@ -155,6 +169,7 @@ pub(crate) fn status(status: &Status, details: &Details, as_json: bool) -> Strin
         return object.to_string();
     }
     let Status { cluster, epoch, observers, seats, .. } = status;
+    let cluster = Escaped(cluster);
     let mut text = format!("{status} of cluster {cluster}, epoch {}, observers: {observers}", epoch.0);
     if let Some(usage) = usage {
         text += &format!(", store: {} of {}", ByteSize(usage.store_bytes), ByteSize(usage.quota_bytes));
@@ -166,7 +181,7 @@ pub(crate) fn status(status: &Status, details: &Details, as_json: bool) -> Strin
     let versions: BTreeSet<&str> = releases.iter().filter_map(|seat| seat.version.as_deref()).collect();
     let is_mixed = versions.len() > 1;
     if let Some(version) = versions.first().filter(|_| !is_mixed) {
-        text += &format!(", release: {version}");
+        text += &format!(", release: {}", Escaped(version));
     }
     for seat in seats {
         let state = Json::of(&seat.state);
@@ -175,11 +190,11 @@ pub(crate) fn status(status: &Status, details: &Details, as_json: bool) -> Strin
             text += &problems(seat, health);
         }
         if let Some(version) = objects::version_of(seat, releases).filter(|_| is_mixed) {
-            text += &format!("  release {version}");
+            text += &format!("  release {}", Escaped(version));
         }
     }
     for warning in warnings {
-        text += &format!("\nwarning: {warning}");
+        text += &format!("\nwarning: {}", Escaped(warning));
     }
     text
 }
@@ -219,7 +234,17 @@ pub(crate) fn seat(seat: &SeatStatus, releases: &[SeatRelease], as_json: bool) -
         text += &format!("  copied {percent} %");
     }
     if let Some(version) = version {
-        text += &format!("  release {version}");
+        text += &format!("  release {}", Escaped(version));
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn printable_text_keeps_only_its_layout() {
+        assert_eq!(printable("a\tb\r\n\n\x1b[2J\u{9b}"), "a\tb\\r\n\n\\u001b[2J\\u009b");
+    }
 }

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures::FutureExt;
+use paxoskv_core::codec::Escaped;
 use paxoskv_core::storage::StorageError;
 use paxoskv_core::{Cluster, Error};
 
@@ -42,7 +43,7 @@ fn mark(folder: &Path, refusal: Option<Error>) {
         file.sync_all()
     });
     if let Err(error) = written {
-        tracing::warn!(%error, "cannot write {}: do not restart this node", path.display());
+        tracing::warn!(%error, "cannot write {}: do not restart this node", Escaped(&path.to_string_lossy()));
     }
 }
 

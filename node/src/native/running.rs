@@ -11,6 +11,8 @@ use std::time::Duration;
 #[cfg(feature = "_ws")]
 use axum::Router;
 use paxoskv_core::Transport;
+#[cfg(feature = "disk")]
+use paxoskv_core::codec::Escaped;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::storage::{Batch, Capacity, Loaded, NoStorage, StorageError};
 use paxoskv_core::transport::NoTransport;
@@ -397,7 +399,8 @@ impl Kept {
     pub(crate) fn is_successor(&self) -> bool {
         #[cfg(feature = "disk")]
         if let Some(old) = self.path().map(|path| Aside::TakenOut.folder(path)).filter(|old| old.exists()) {
-            info!("this node will not bootstrap a new cluster while {} exists", old.display());
+            let old = old.to_string_lossy();
+            info!("this node will not bootstrap a new cluster while {} exists", Escaped(&old));
             return true;
         }
         false
@@ -475,7 +478,8 @@ impl Storage for Kept {
                 match timeout(SLOW, &mut opening).await {
                     Ok(loaded) => loaded,
                     Err(_) => {
-                        info!("still reading {}: a large store takes a while to load", path.display());
+                        let path = Escaped(&path.to_string_lossy()).to_string();
+                        info!("still reading {path}: a large store takes a while to load");
                         opening.await
                     }
                 }

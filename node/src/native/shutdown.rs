@@ -7,6 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::FutureExt;
+#[cfg(feature = "disk")]
+use paxoskv_core::codec::Escaped;
 use paxoskv_core::{Cluster, Error};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
@@ -85,8 +87,8 @@ fn bind_error(multiaddr: &str) -> Option<ErrorKind> {
 async fn set_aside(folder: PathBuf) {
     let place = folder.display().to_string();
     match tokio::task::spawn_blocking(move || LogStorage::set_aside(&folder, Aside::TakenOut)).await {
-        Ok(Ok(())) => tracing::info!("moved this node's store to {place}/taken-out"),
-        Ok(Err(error)) => warn!("{error}"),
+        Ok(Ok(())) => tracing::info!("moved this node's store to {}/taken-out", Escaped(&place)),
+        Ok(Err(error)) => warn!("{}", Escaped(&error.to_string())),
         Err(_) => {}
     }
 }

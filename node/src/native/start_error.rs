@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use paxoskv_core::Error;
+use paxoskv_core::codec::Quoted;
 use paxoskv_core::storage::StorageError;
 #[cfg(feature = "_ws")]
 use paxoskv_transport_ws::{SetupError, TlsError};
@@ -38,10 +39,10 @@ pub enum StartError {
         /// The resolved listen address.
         address: SocketAddr,
     },
-    /// No data directory is set and there is no default: the home directory is unknown, or the `disk` feature is
-    /// disabled.
+    /// No data directory is set and there is no default: the home directory is unknown, the path has control
+    /// characters, or the `disk` feature is disabled.
     #[error(
-        "no home directory for the default data directory: set a data directory, or keep the data in memory"
+        "no usable XDG_DATA_HOME or home directory for the data: set a data directory, or keep the data in memory"
     )]
     NoFolder,
     /// The store cannot be opened.
@@ -54,7 +55,7 @@ pub enum StartError {
         reason: String,
     },
     /// A join address is malformed, or needs a transport that the node lacks.
-    #[error("cannot join {address:?}: {reason}")]
+    #[error("cannot join {}: {reason}", Quoted(address))]
     Join {
         /// The join address.
         address: String,
@@ -72,7 +73,7 @@ pub enum StartError {
     },
     /// An address to announce is malformed, or cannot lead to this node.
     #[cfg(feature = "libp2p")]
-    #[error("cannot announce {address:?}: {reason}")]
+    #[error("cannot announce {}: {reason}", Quoted(address))]
     Announce {
         /// The address.
         address: String,
@@ -81,7 +82,7 @@ pub enum StartError {
     },
     /// A relay's address is malformed.
     #[cfg(feature = "libp2p")]
-    #[error("cannot use the relay {address:?}: {reason}")]
+    #[error("cannot use the relay {}: {reason}", Quoted(address))]
     Relay {
         /// The address.
         address: String,

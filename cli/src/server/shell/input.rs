@@ -6,6 +6,7 @@ use std::sync::mpsc;
 
 use futures::StreamExt;
 use futures::channel::mpsc::{UnboundedReceiver, unbounded};
+use paxoskv::codec::Quoted;
 
 use crate::failure::{Exit, Failure};
 use crate::output::logs;
@@ -67,7 +68,7 @@ fn text(line: &[u8]) -> Result<String, Failure> {
         let shown = String::from_utf8_lossy(line);
         Failure::new(
             Exit::Usage,
-            format!("skipped a line that is not valid UTF-8 text: {:?}", shown.trim_end()),
+            format!("skipped a line that is not valid UTF-8 text: {}", Quoted(shown.trim_end())),
         )
     };
     text_file::decode(line).map(|text| text.trim_end().to_owned()).map_err(invalid)

@@ -6,6 +6,7 @@ use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
 use paxoskv::admin::{SeatState, Status};
+use paxoskv::codec::Quoted;
 use paxoskv::{Error, Secret};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -179,7 +180,7 @@ fn check_skew(found: String, skew: Option<Duration>) -> Finding {
 }
 
 fn describe(status: &Status) -> Finding {
-    let found = format!("{status} in cluster {:?}", status.cluster);
+    let found = format!("{status} in cluster {}", Quoted(&status.cluster));
     match status.quorum {
         true => Ok(found),
         false if status.up() >= status.needed() => {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use paxoskv::admin::Seat;
+use paxoskv::codec::Quoted;
 use paxoskv::{Cluster, Secret, json};
 use paxoskv_core::{Comparison, Health, KeyId};
 use tokio::time::{sleep, timeout};
@@ -171,6 +172,6 @@ fn verdicts(reports: &[Report], seats: &[Seat]) -> Vec<Finding> {
 fn name(id: &KeyId) -> String {
     match (json::display_key(id.key()), id.bucket()) {
         (key, "") => key,
-        (key, bucket) => format!("{key} in bucket {bucket:?}"),
+        (key, bucket) => format!("{key} in bucket {}", Quoted(bucket)),
     }
 }

@@ -16,6 +16,7 @@ mod ttl;
 
 use std::time::{Duration, SystemTime};
 
+use paxoskv::codec::Quoted;
 use paxoskv::recipes::LockGuard;
 use paxoskv::types::Loss;
 use paxoskv::{Cluster, Error, NativeNode, Session};
@@ -139,7 +140,7 @@ async fn acquire(
         _ => Otherwise::Wait,
     };
     if otherwise != Otherwise::Wait || args.conflict_exit_code.is_none() {
-        return take(cluster, args, otherwise, deadline, session).await.map_err(|error| explain(error, args));
+        return take(cluster, args, otherwise, deadline, session).await.map_err(explain);
     }
     // A wait also times out if the seats are slow or frozen. A conflict needs a holder before it, and a quorum after.
     if let Some(guard) = take(cluster, args, Otherwise::GiveUp, deadline, session).await? {
@@ -270,17 +271,21 @@ fn whoami() -> String {
     format!("process {} on {}", std::process::id(), host.as_deref().unwrap_or("this machine"))
 }
 
-/// Converts an error from acquiring the lock.
-fn explain(error: Error, args: &LockArgs) -> Failure {
+/// Converts an error from acquiring the lock. A timeout names the lock and its holder.
+fn explain(error: Error) -> Failure {
     match error {
-        Error::Timeout { .. } => not_free(args),
+        Error::Timeout { .. } => {
+            Failure { message: format!("{error}; increase --timeout to wait longer"), ..error.into() }
+        }
         error => error.into(),
     }
 }
 
 fn not_free(args: &LockArgs) -> Failure {
-    let message =
-        format!("the lock {:?} did not become free in time; increase --timeout to wait longer", args.name);
+    let message = format!(
+        "the lock {} did not become free in time; increase --timeout to wait longer",
+        Quoted(&args.name)
+    );
     Failure::new(Exit::Unavailable, message)
 }
 
@@ -294,7 +299,7 @@ fn lost(loss: Loss, args: &LockArgs, terminated: std::io::Result<()>) -> Failure
         Ok(()) => "the command was terminated".into(),
         Err(error) => format!("the command or its children may still be running: {error}"),
     };
-    Failure::new(Exit::LeaseEnded, format!("lost the lock {:?}: {why}; {outcome}", args.name))
+    Failure::new(Exit::LeaseEnded, format!("lost the lock {}: {why}; {outcome}", Quoted(&args.name)))
 }
 
 #[cfg(test)]

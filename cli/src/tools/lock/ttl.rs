@@ -4,6 +4,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt};
+use paxoskv::codec::Quoted;
 use paxoskv::{Cluster, Session};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::error;
@@ -43,7 +44,7 @@ pub(super) async fn release(cluster: &Cluster, session: Session, name: &str) {
         || cluster.statuses().next().now_or_never().flatten().is_some_and(|status| status.quorum);
     let closed = wait_while(session.close(), TIMEOUT, || Instant::now() < expiry && has_quorum()).await;
     if !matches!(closed, Some(Ok(()))) {
-        error!("cannot release the lock {name:?}; it becomes free when its TTL has passed");
+        error!("cannot release the lock {}; it becomes free when its TTL has passed", Quoted(name));
     }
 }
 

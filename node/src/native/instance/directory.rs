@@ -6,6 +6,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use paxoskv_core::codec::{Escaped, Quoted};
 use paxoskv_core::instance::Record;
 use paxoskv_core::storage::StorageError;
 use tracing::warn;
@@ -53,9 +54,10 @@ pub(super) fn choose(
             return Ok((file, record));
         }
         if is_new {
-            let (dir, other) = (dir.display(), record.cluster());
+            let dir = dir.to_string_lossy();
+            let (dir, other, cluster) = (Escaped(&dir), Quoted(record.cluster()), Quoted(cluster));
             warn!(
-                "not using the store in {dir}, because it belongs to cluster {other:?}, not {cluster:?}: to serve its \
+                "not using the store in {dir}, because it belongs to cluster {other}, not {cluster}: to serve its \
                  data, start all instances with that cluster name (--cluster)"
             );
         }
@@ -102,7 +104,8 @@ fn has_data_of_node(parent: &Path, cluster: &str) -> Result<bool, StorageError> 
     for number in numbers(parent, NODE_PREFIX)? {
         let dir = parent.join(format!("{NODE_PREFIX}{number}"));
         if read(&dir)?.is_some_and(|record| record.cluster() == cluster && record.has_cluster()) {
-            warn!("{} has the data of a Node instance, so this one only joins its cluster", dir.display());
+            let dir = dir.to_string_lossy();
+            warn!("{} has the data of a Node instance, so this one only joins its cluster", Escaped(&dir));
             return Ok(true);
         }
     }

@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use paxoskv_core::codec::Quoted;
 use paxoskv_links::Multiaddr;
 use paxoskv_transport_ws::peers::Peers;
 
@@ -31,7 +32,8 @@ impl List {
             multiaddrs.push(Multiaddr::parse(text).filter(can_be_listed).ok_or_else(|| {
                 format!(
                     "expected a multiaddr such as /ip4/10.0.0.1/tcp/7411 or /dns4/app1/udp/7411/quic-v1, without a \
-                     peer ID, not {text:?}"
+                     peer ID, not {}",
+                    Quoted(text)
                 )
             })?);
         }

@@ -75,7 +75,9 @@ fn a_lock_that_is_not_granted_in_time_is_status_4() {
     let mut lock = cluster.lock(&[1, 2, 3], "printer");
     lock.prints(0);
     let late = locked(&cluster, &["--timeout", "500ms"], &["echo", "ran"]);
-    assert!(late.failed(4).contains("did not become free in time"), "{late:?}");
+    let error = late.failed(4);
+    assert!(error.contains("process ") && error.ends_with("increase --timeout to wait longer"), "{error}");
+    assert_eq!(error.matches("printer").count(), 1, "{error}");
     // Another lock is another's affair.
     let mut other = cluster.lock(&[2], "scanner");
     other.prints(0);
