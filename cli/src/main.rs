@@ -45,11 +45,11 @@ fn exit_status() -> i32 {
     let typed: Vec<_> = std::env::args_os().collect();
     logs::report_as_json(environment::wants_json(&typed));
     let root = Cli::command();
-    let config = match Config::find(&root, &typed) {
-        Ok(config) => config,
+    let config = match environment::check_characters(&root).and_then(|()| Config::find(&root, &typed)) {
+        Ok(config) => config.map(Config::install),
         Err(failure) => return logs::report(&failure),
     };
-    let words = config.as_ref().map_or_else(|| typed.clone(), |config| config.complete(&root, typed.clone()));
+    let words = config.map_or_else(|| typed.clone(), |config| config.complete(&root, typed.clone()));
     let as_json = environment::wants_json(&words);
     logs::report_as_json(as_json);
     let parsed = environment::parse::<Cli>(groups::in_help(root, &words), words);
@@ -64,17 +64,17 @@ fn exit_status() -> i32 {
         }
         Err(error) => {
             let mut failure = usage::failure::<Cli>(&error, "paxoskv --help");
-            if let Some(source) = config::source(config.as_ref(), &root, &typed, &error) {
+            if let Some(source) = config::source(config, &root, &typed, &error) {
                 failure.message = format!("{source}: {}", failure.message);
             }
             return logs::report(&failure);
         }
     };
-    let audit = Audit::new(&root, &typed, config.as_ref());
+    let audit = Audit::new(&root, &typed, config);
     let status = start(cli, audit, as_json).unwrap_or_else(|mut failure| {
         // Usage errors found after parsing also start with the option's name.
         if failure.exit == Exit::Usage
-            && let Some(source) = config::source_of(config.as_ref(), &root, &typed, &failure.message)
+            && let Some(source) = config::source_of(config, &root, &typed, &failure.message)
         {
             failure.message = format!("{source}: {}", failure.message);
         }

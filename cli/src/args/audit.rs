@@ -1,23 +1,42 @@
-//! Names the options, variables and configuration keys that have no effect on a command.
+//! Refuses the options, variables and configuration keys that would not do what the user probably meant.
 //!
-//! Except for [`Audit::why_unused`], the checks derive from clap's command tree, so they also cover new options.
+//! Commands share a file or an environment by design, so a setting for another command is only logged at level `info`.
 
 use std::env;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::path::Path;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command, ValueHint};
+use paxoskv::codec::Quoted;
+use paxoskv::ws::peers::split;
 use tracing::level_filters::LevelFilter;
 
 use super::config::{self, Config};
-use super::environment::{self, PREFIX, all_arguments};
+use super::environment::{self, PREFIX, all_arguments, variable};
 use super::{PassArgs, usage};
 use crate::failure::{Exit, Failure};
 use crate::system::warnings::{self, warn};
 
-/// The options that clients have in common and nodes lack.
-const CLIENT_OPTIONS: [&str; 3] = ["at", "timeout", "json"];
+/// The options whose variable must not be empty, as it is after `PAXOSKV_BUCKET=$UNSET`. Their defaults would select
+/// other data, or drop a condition, a lease or TLS.
+const NEVER_EMPTY: [&str; 15] = [
+    "at",
+    "peers",
+    "ticket",
+    "cluster",
+    "config",
+    "data",
+    "bucket",
+    "if_version",
+    "until",
+    "ttl",
+    "bound_to",
+    "bound_to_bucket",
+    "bound_to_session",
+    "tls_cert",
+    "tls_key",
+];
 
 /// A valid command line.
 pub(crate) struct Audit<'a> {
@@ -42,127 +61,134 @@ impl<'a> Audit<'a> {
 
     /// Checks the command line of the process. `shell` builds the commands of the shell.
     pub(crate) fn check_process(&self, shell: fn() -> Command) -> Result<(), Failure> {
-        if self.command.get_name() == "ticket" && !self.makes_pass() {
+        if self.command.get_name() == "ticket" {
             self.guard_secret()?;
         }
         let shell = self.has_shell().then(shell);
+        let in_shell = shell.as_ref().map(all_arguments).unwrap_or_default();
         for name in environment::variables() {
-            match find_variable(self.root, &name) {
-                // The shell checks these for each of its commands.
-                Some(_) if shell.as_ref().is_some_and(|shell| find_variable(shell, &name).is_some()) => {}
-                Some(option) => self.check_variable(&name, option),
-                None => warn(format!("{name} is ignored: there is no such variable{}", self.suggest(&name))),
+            if find_variable(self.root, &name).is_none() {
+                self.check_unknown(&name, &in_shell)?;
+            } else if !in_shell.iter().any(|option| variable(option) == Some(name.as_str())) {
+                self.check_variable(&name)?;
             }
         }
-        if let Some(config) = self.config {
-            config.keys().for_each(|key| self.check_key(config, key));
+        self.check_keys(&in_shell)?;
+        self.check_homes()?;
+        self.check_options()
+    }
+
+    pub(crate) fn check_shell_command(&self) -> Result<(), Failure> {
+        for name in environment::variables().iter().filter(|name| find_variable(self.root, name).is_some()) {
+            self.check_variable(name)?;
         }
+        self.check_keys(&[])?;
+        self.check_options()
+    }
+
+    /// Refuses a misspelling of a variable that would apply. Any other name may belong to another program.
+    fn check_unknown(&self, name: &str, in_shell: &[&Arg]) -> Result<(), Failure> {
+        let overridden = environment::overridden(self.root, self.typed);
+        let options = self.options().chain(in_shell.iter().copied());
+        let unset = options.filter(|option| !overridden.contains(option.get_id()));
+        if let Some(meant) = similar_variable(unset, name) {
+            return Err(refusal(format!("{name} is not a known variable (did you mean {meant}?)")));
+        }
+        warn(format!("{name} is ignored: there is no such variable{}", self.suggest(name)));
+        Ok(())
+    }
+
+    /// Checks a variable that some command reads.
+    fn check_variable(&self, name: &str) -> Result<(), Failure> {
+        match self.options().find(|option| variable(option) == Some(name)) {
+            None => self.log_unread(name),
+            Some(option) if !is_empty(name) => self.log_conflict(name, option),
+            Some(option)
+                if NEVER_EMPTY.contains(&option.get_id().as_str()) && !self.is_overridden(option) =>
+            {
+                return Err(refusal(format!("{name} is empty; give it a value or unset it")));
+            }
+            Some(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Checks the file's keys. The shell's commands check those of `in_shell` themselves.
+    fn check_keys(&self, in_shell: &[&Arg]) -> Result<(), Failure> {
+        let Some(config) = self.config else { return Ok(()) };
+        for key in config.keys() {
+            let name = format!("{}: `{key}`", config.location(key));
+            let has_key = |option: &Arg| config::name(option) == Some(key);
+            match self.options().find(|option| has_key(option)) {
+                Some(option) if self.is_overridden(option) => self.log_conflict(&name, option),
+                Some(option) => {
+                    if let Some(problem) = config.misreading(key, option) {
+                        return Err(refusal(format!("{name} {problem}")));
+                    }
+                }
+                None if in_shell.iter().copied().any(has_key) => {}
+                None => self.log_unread(&name),
+            }
+        }
+        Ok(())
+    }
+
+    /// With an unusable value, the data or the shell's history would go to another directory.
+    fn check_homes(&self) -> Result<(), Failure> {
         let needs_data_home = self.options().any(|option| option.get_id() == "data")
             && !self.is_given("data")
             && !self.is_given("memory");
         for (name, is_read) in [("XDG_DATA_HOME", needs_data_home), ("XDG_STATE_HOME", self.has_shell())] {
-            if is_read
-                && env::var_os(name).is_some_and(|dir| !dir.is_empty() && Path::new(&dir).is_relative())
-            {
-                warn(format!("{name} is ignored: it must be an absolute path"));
+            let Some(dir) = env::var_os(name).filter(|dir| is_read && !dir.is_empty()) else { continue };
+            if let Some(problem) = environment::stray_control("", &dir.to_string_lossy()) {
+                return Err(refusal(format!("{name} {problem}")));
+            }
+            if Path::new(&dir).is_relative() {
+                return Err(refusal(format!("{name} must be an absolute path; correct it or unset it")));
             }
         }
-        self.check_options();
         Ok(())
     }
 
-    pub(crate) fn check_shell_command(&self) {
-        for name in environment::variables() {
-            if let Some(option) = find_variable(self.root, &name) {
-                self.check_variable(&name, option);
-            }
-        }
-        self.check_options();
-    }
-
-    /// `known` is an option of any command that reads the variable.
-    fn check_variable(&self, name: &str, known: &Arg) {
-        let Some(option) = self.options().find(|option| variable(option) == Some(name)) else {
-            return self.report_unread(name, known);
-        };
-        if is_empty(name) {
-            if !self.is_given(option.get_id().as_str()) {
-                warn(format!("{name} is ignored: it is empty; give it a value or unset it"));
-            }
-        } else if option.get_action().takes_values() || !environment::is_switched_off(option) {
-            self.check_conflict(name, option);
-        }
-    }
-
-    fn check_key(&self, config: &Config, key: &str) {
-        let name = format!("{}: `{key}`", config.location(key));
-        let has_key = |option: &&Arg| config::name(option) == Some(key);
-        if key == config::OPTION {
-            warn(format!("{name} is ignored: a file cannot include another"));
-        } else if let Some(option) = self.options().find(has_key) {
-            if !config.is_switched_off(key) {
-                self.check_conflict(&name, option);
-            }
-            if !environment::overridden(self.root, self.typed).contains(option.get_id())
-                && let Some(problem) = config.misreading(key, option)
-            {
-                warn(format!("{name} {problem}"));
-            }
-        } else if let Some(known) = all_arguments(self.root).into_iter().find(has_key) {
-            self.report_unread(&name, known);
-        }
-    }
-
-    fn check_conflict(&self, name: &str, option: &Arg) {
-        let conflicting = environment::conflicting(&self.command, std::slice::from_ref(option.get_id()));
+    fn log_conflict(&self, name: &str, option: &Arg) {
+        let id = option.get_id();
+        let conflicting = environment::conflicting(&self.command, std::slice::from_ref(id));
         let wins =
             |other: &&Arg| conflicting.contains(other.get_id()) && self.is_given(other.get_id().as_str());
-        if let Some(winner) = self.options().find(wins) {
-            warn(format!("{name} is ignored: {} overrides it", shown(winner)));
+        if let Some(winner) = self.options().find(wins).filter(|_| !self.is_given(id.as_str())) {
+            log_ignored(name, &format!("{} overrides it", shown(winner)));
         }
     }
 
-    fn report_unread(&self, name: &str, known: &Arg) {
-        let mut message = format!("{name} is ignored: `{}` does not read it", self.command.get_name());
-        let namesake = self.options().find(|own| own.get_long().is_some() && own.get_id() == known.get_id());
-        if let Some(variable) = namesake.and_then(variable) {
-            message += &format!("; set {variable} for its {}", shown(known));
-            if self.command.get_name() == "ticket" && !self.makes_pass() {
-                message += ". The output is a ticket with the cluster's secret, not a pass";
-            }
-        }
-        report(message, self.is_shared(known));
+    fn log_unread(&self, name: &str) {
+        log_ignored(name, &format!("`{}` does not read it", self.command.get_name()));
     }
 
-    /// Nodes and clients share a file or an environment by design, so each other's settings are not a mistake.
-    fn is_shared(&self, option: &Arg) -> bool {
-        if CLIENT_OPTIONS.contains(&option.get_id().as_str()) {
-            // Users would expect the other two to apply to the shell's commands.
-            return option.get_id() == "at" || !self.has_shell();
-        }
-        let node = self.root.find_subcommand("node");
-        !["node", "bootstrap", "demo"].contains(&self.command.get_name())
-            && node.is_some_and(|node| node.get_arguments().any(|own| own.get_env() == option.get_env()))
-    }
-
-    fn check_options(&self) {
+    fn check_options(&self) -> Result<(), Failure> {
+        self.guard_ttl()?;
         for option in self.options().filter(|option| self.is_given(option.get_id().as_str())) {
             let (id, name) = (option.get_id().as_str(), shown(option));
             let source = || config::source_of(self.config, self.root, self.typed, &name);
             let origin = || source().map_or_else(|| name.clone(), |source| format!("{source}: {name}"));
-            if let Some(why) = self.why_unused(id) {
-                let is_expected = source().is_some() && self.is_shared(option);
-                report(format!("{} is ignored: {why}", origin()), is_expected);
+            match self.why_unused(id) {
+                Some(why) if source().is_some() => log_ignored(&origin(), why),
+                Some(why) => return Err(refusal(format!("{name} would have no effect: {why}"))),
+                None => {}
             }
             for value in self.arguments.get_raw(id).into_iter().flatten() {
-                if let Some(problem) = misreading(option, &value.to_string_lossy()) {
-                    warn(format!("{} {problem}", origin()));
+                let value = value.to_string_lossy();
+                // On the command line, a key or the name of a stored cluster may have any character.
+                let is_name = || is_path(option) || id.ends_with("bucket") || source().is_some();
+                let stray = environment::stray_control(id, &value).filter(|_| is_name());
+                if let Some(problem) = stray.or_else(|| misreading(option, &value)) {
+                    return Err(refusal(format!("{} {problem}", origin())));
                 }
             }
         }
+        Ok(())
     }
 
-    /// The combinations in which an option means nothing. Released versions accept them, so they cannot be conflicts.
+    /// The combinations in which an option means nothing. They are no conflicts, so that a file may still set it.
     fn why_unused(&self, id: &str) -> Option<&'static str> {
         match id {
             "bound_to_bucket" if !self.is_given("bound_to") => Some("it needs --bound-to"),
@@ -174,26 +200,44 @@ impl<'a> Audit<'a> {
             "conflict_exit_code" if self.is_given("steal") => Some("--steal takes a lock that is held"),
             "conflict_exit_code" if !self.is_given("timeout") => Some("it needs --timeout"),
             "default" if self.is_given("wait") => Some("--wait prints a stored value or fails"),
-            "at" | "peers" | "cluster" | "cluster_size" | "ca_file" | "timeout" | "max_key" | "max_value"
-                if self.makes_pass() =>
-            {
-                Some("a pass is signed offline, and is valid wherever its secret is")
-            }
+            "cluster" if self.makes_pass() => Some("a pass is valid in every cluster that has its secret"),
             "peers" if self.is_given("at") => Some("--at overrides it"),
             "peers" if self.is_given("ticket") => Some("--ticket overrides it"),
+            "libp2p_listen" | "libp2p_announce" | "libp2p_relay" if self.has_websocket_peers() => {
+                Some("it needs multiaddrs as --peers")
+            }
             _ => None,
         }
     }
 
-    /// Fails if a variable suggests that the user wants a pass. A warning would come too late for the secret.
+    /// Fails if the variable of `lock --ttl` suggests that a key should expire, which it would not.
+    fn guard_ttl(&self) -> Result<(), Failure> {
+        let instead = match self.command.get_name() {
+            "put" => "until",
+            "set" | "update" => "ttl",
+            _ => return Ok(()),
+        };
+        let expires = self.is_given("ttl") || self.is_given("until");
+        if env::var_os("PAXOSKV_TTL").is_none_or(|ttl| ttl.is_empty()) || expires {
+            return Ok(());
+        }
+        Err(refusal(format!(
+            "PAXOSKV_TTL applies only to `lock`, so this key would not expire; use --{instead}, or unset the variable"
+        )))
+    }
+
+    /// Fails if a variable suggests that the user wants a pass, or a narrower one.
     fn guard_secret(&self) -> Result<(), Failure> {
         let pass = pass_options();
         for name in environment::variables() {
+            let is_unused = |other: &str, id: &str| name == other && !self.is_given(id);
             let problem = if find_variable(&pass, &name).is_some() && is_empty(&name) {
                 "is empty".into()
-            } else if name == "PAXOSKV_PREFIX" {
-                // Not so for PAXOSKV_BUCKET, which scripts export for all their commands.
-                "applies only to `watch` (did you mean PAXOSKV_PASS_PREFIX?)".into()
+            } else if is_unused("PAXOSKV_PREFIX", "prefix") || is_unused("PAXOSKV_BUCKET", "bucket") {
+                format!(
+                    "does not apply to `ticket` (did you mean {}?)",
+                    name.replace(PREFIX, "PAXOSKV_PASS_")
+                )
             } else if find_variable(self.root, &name).is_none()
                 && (name.starts_with("PAXOSKV_PASS_")
                     || similar_variable(pass.get_arguments(), &name).is_some())
@@ -202,11 +246,10 @@ impl<'a> Audit<'a> {
             } else {
                 continue;
             };
-            let message = format!(
-                "{name} {problem}, so the output would contain the cluster's secret; for a pass use --read-only, \
-                 --metrics, --prefix, --bucket or --for, and for a ticket unset the variable"
-            );
-            return Err(Failure::new(Exit::Usage, message));
+            return Err(refusal(format!(
+                "{name} {problem}, so the output could permit more than you intend; limit a pass with --read-only, \
+                 --metrics, --prefix or --bucket, or unset the variable"
+            )));
         }
         Ok(())
     }
@@ -226,6 +269,17 @@ impl<'a> Audit<'a> {
             && self.arguments.value_source(id) >= Some(ValueSource::EnvVariable)
     }
 
+    /// Whether the command line or the environment sets this option, or one that conflicts with it.
+    fn is_overridden(&self, option: &Arg) -> bool {
+        environment::overridden(self.root, self.typed).contains(option.get_id())
+    }
+
+    fn has_websocket_peers(&self) -> bool {
+        let peers = self.arguments.try_get_raw("peers").ok().flatten().into_iter().flatten();
+        let peers: Vec<String> = peers.map(|peer| peer.to_string_lossy().into_owned()).collect();
+        !peers.is_empty() && !split(&peers).iter().any(|peer| peer.starts_with('/'))
+    }
+
     fn has_shell(&self) -> bool {
         match self.command.get_name() {
             "node" | "bootstrap" => self.is_given("shell"),
@@ -239,47 +293,43 @@ impl<'a> Audit<'a> {
     }
 }
 
-fn report(message: String, is_expected: bool) {
-    if is_expected {
-        tracing::info!(target: warnings::TARGET, "{message}");
-    } else {
-        warn(message);
-    }
+fn refusal(message: String) -> Failure {
+    Failure::new(Exit::Usage, message)
+}
+
+fn log_ignored(name: &str, why: &str) {
+    tracing::info!(target: warnings::TARGET, "{name} is ignored: {why}");
 }
 
 /// Describes how a valid value differs from what the user probably meant.
 fn misreading(option: &Arg, value: &str) -> Option<String> {
-    match variable(option) {
-        _ if option.get_value_hint() == ValueHint::AnyPath => (Path::new(value).starts_with("~")
-            || value.starts_with('$'))
-        .then(|| format!("is the literal path {value:?}: `~` and variables are not expanded")),
-        Some("PAXOSKV_PASS_PREFIX") if value.is_empty() => {
-            Some("is empty, so the pass covers every name in its bucket".into())
-        }
-        Some("PAXOSKV_LOG") if value.is_empty() => Some("is ignored: it is empty".into()),
-        Some("PAXOSKV_LOG") => {
-            let is_module =
-                |word: &str| word.contains(['=', ':', '_']) || ["paxoskv", "libp2p"].contains(&word);
-            let word =
-                value.split(',').find(|word| !is_module(word) && word.parse::<LevelFilter>().is_err())?;
-            Some(format!(
-                "reads {word:?} as a module; the levels are off, error, warn, info, debug and trace"
-            ))
-        }
-        _ => None,
+    if is_path(option) && (Path::new(value).starts_with("~") || value.starts_with('$')) {
+        return Some(format!(
+            "is {}, but `~` and variables are not expanded; write the full path, or start a literal one with ./",
+            Quoted(value)
+        ));
     }
+    if option.get_id() != "log" {
+        return None;
+    }
+    let is_module = |word: &str| word.contains(['=', ':', '_']) || ["", "paxoskv", "libp2p"].contains(&word);
+    let word = value.split(',').find(|word| !is_module(word) && word.parse::<LevelFilter>().is_err())?;
+    Some(format!(
+        "has no level {}; use off, error, warn, info, debug or trace, or MODULE=LEVEL for a module",
+        Quoted(word)
+    ))
+}
+
+fn is_path(option: &Arg) -> bool {
+    option.get_value_hint() == ValueHint::AnyPath
 }
 
 fn pass_options() -> Command {
     PassArgs::augment_args(Command::new("pass"))
 }
 
-fn is_empty(variable: &str) -> bool {
-    env::var_os(variable).is_some_and(|value| value.is_empty())
-}
-
-fn variable(option: &Arg) -> Option<&str> {
-    option.get_env().and_then(OsStr::to_str)
+fn is_empty(name: &str) -> bool {
+    env::var_os(name).is_some_and(|value| value.is_empty())
 }
 
 fn find_variable<'a>(root: &'a Command, name: &str) -> Option<&'a Arg> {

@@ -6,6 +6,7 @@
 use std::any::TypeId;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use clap::error::{ContextKind, ContextValue};
 use clap::parser::ValueSource;
@@ -18,7 +19,10 @@ use crate::failure::{Exit, Failure};
 use crate::system::text_file;
 
 /// The option that names the file.
-pub(super) const OPTION: &str = "config";
+const OPTION: &str = "config";
+
+/// The file of this process.
+static CURRENT: OnceLock<Config> = OnceLock::new();
 
 /// A parsed configuration file.
 pub(crate) struct Config {
@@ -52,30 +56,43 @@ impl Config {
             }
             return Err(Failure::new(Exit::Usage, why));
         }
+        if config.settings.contains_key(OPTION) {
+            let why = format!("{}: a file cannot include another; merge the two", config.location(OPTION));
+            return Err(Failure::new(Exit::Usage, why));
+        }
         Ok(Some(config))
+    }
+
+    /// Makes this the [`current`](Self::current) file.
+    pub(crate) fn install(self) -> &'static Self {
+        CURRENT.get_or_init(|| self)
+    }
+
+    /// The file of this process, which also applies to the commands of its shell.
+    pub(crate) fn current() -> Option<&'static Self> {
+        CURRENT.get()
     }
 
     pub(super) fn keys(&self) -> impl Iterator<Item = &str> {
         self.settings.keys().map(String::as_str)
     }
 
-    pub(super) fn is_switched_off(&self, key: &str) -> bool {
-        self.settings.get(key) == Some(&Value::Boolean(false))
-    }
-
     /// Describes how the value that `option` gets from the file differs from what the user probably meant.
     pub(super) fn misreading(&self, key: &str, option: &Arg) -> Option<String> {
         let value = self.settings.get(key)?;
         let values = match value {
+            Value::Array(all) if all.is_empty() && ["at", "peers"].contains(&key) => {
+                return Some("is empty; list the nodes, or remove the key".into());
+            }
             Value::Array(all) if matches!(option.get_action(), ArgAction::Append) => all.as_slice(),
-            Value::Array(_) => return Some("takes one value, so its brackets are ignored".into()),
+            Value::Array(_) => return Some("takes one value; remove its brackets".into()),
             one => std::slice::from_ref(one),
         };
         let numbers = [TypeId::of::<u8>(), TypeId::of::<u32>(), TypeId::of::<u64>(), TypeId::of::<f64>()];
         let takes_number = numbers.iter().any(|number| option.get_value_parser().type_id() == *number);
         values.iter().find_map(|value| match value {
             Value::Table(_) | Value::Array(_) => {
-                Some("is read as one string: the file has no sections or nested values".into())
+                Some("cannot be a section or a nested value; write it as a string".into())
             }
             Value::String(path) if option.get_value_hint() == ValueHint::AnyPath => self.misplaced(path),
             Value::String(ticket) if key == "ticket" => self.misplaced(ticket.strip_prefix('@')?),
@@ -83,7 +100,7 @@ impl Config {
             _ => {
                 let (typed, read) = (self.as_typed(key)?, to_argument(value));
                 (!takes_number && typed != read)
-                    .then(|| format!("is read as {read}; quote it to keep {typed}"))
+                    .then(|| format!("would be read as {read}; quote it to keep {typed}"))
             }
         })
     }
@@ -99,7 +116,10 @@ impl Config {
         let used = Path::new(".").canonicalize().ok()?.join(path);
         let beside = self.path.canonicalize().ok()?.parent()?.join(path);
         (used != beside && (beside.exists() || !used.exists())).then(|| {
-            format!("is {}: relative paths start at the working directory, not at this file", used.display())
+            format!(
+                "would be {}, because relative paths start at the working directory; write an absolute path",
+                used.display()
+            )
         })
     }
 
@@ -240,9 +260,12 @@ mod tests {
             ("ticket = 't'", "paxoskv node 1", "--ticket=t"),
             ("prefix = 'p'", "paxoskv watch k", ""),
             ("prefix = 'p'", "paxoskv watch", "--prefix=p"),
-            // These would turn the ticket into a pass, or require --keys.
+            // These would turn the ticket into a pass, or write among the application's keys.
             ("prefix = 'p'\nbucket = 'b'", "paxoskv ticket", ""),
-            ("prefix = 'p'", "paxoskv bench", ""),
+            ("prefix = 'p'\nbucket = 'b'", "paxoskv bench", ""),
+            // These would lead to another cluster.
+            ("at = ['a:1']", "paxoskv status --peers b:2", ""),
+            ("ticket = 't'", "paxoskv status --peers b:2", ""),
             // These would make keys disappear.
             ("prefix = 'p'", "paxoskv erase", ""),
             ("ttl = '5s'", "paxoskv set k v", ""),

@@ -1,7 +1,8 @@
 //! Options from environment variables.
 //!
-//! A variable counts as unset if it is empty or conflicts with the command line. A flag's variable accepts `1`, `yes`
-//! and `on` as well as `true`. Help hides the values, because a ticket contains the secret.
+//! A variable counts as unset if it conflicts with the command line, or if it is empty and the audit allows that. A
+//! flag's variable accepts `1`, `yes` and `on` as well as `true`. Help hides the values, because a ticket contains the
+//! secret.
 
 use std::env;
 use std::ffi::{OsStr, OsString};
@@ -9,11 +10,17 @@ use std::ffi::{OsStr, OsString};
 use clap::builder::BoolishValueParser;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command, Id, Parser, value_parser};
+use paxoskv::codec::Quoted;
+
+use crate::failure::{Exit, Failure};
 
 /// Values that turn a flag off.
 const OFF: [&str; 6] = ["0", "false", "f", "no", "n", "off"];
 
 pub(super) const PREFIX: &str = "PAXOSKV_";
+
+/// Options that override each other from a source of higher precedence, but that one source may set together.
+const ALTERNATIVES: [(&str, &str); 2] = [("peers", "at"), ("peers", "ticket")];
 
 /// The sorted names of the variables that appear to be meant as options.
 pub(super) fn variables() -> Vec<String> {
@@ -30,6 +37,37 @@ pub(super) fn variables() -> Vec<String> {
     let mut names: Vec<String> = names.collect();
     names.sort_unstable();
     names
+}
+
+/// Refuses control characters in the options' variables. A shell keeps the carriage returns of a file that it reads.
+pub(crate) fn check_characters(root: &Command) -> Result<(), Failure> {
+    for name in variables() {
+        let value = env::var_os(&name).unwrap_or_default();
+        let options = all_arguments(root).into_iter();
+        let mut readers = options.filter(|option| variable(option) == Some(name.as_str()));
+        let problem = |option: &Arg| stray_control(option.get_id().as_str(), &value.to_string_lossy());
+        if let Some(problem) = readers.find_map(problem) {
+            return Err(Failure::new(Exit::Usage, format!("{name} {problem}")));
+        }
+    }
+    Ok(())
+}
+
+/// Describes a control character that does not belong in a value of the option `id`. The value may be a secret.
+pub(super) fn stray_control(id: &str, value: &str) -> Option<String> {
+    let allowed = match id {
+        // White space in these has no effect.
+        "at" | "join" | "peers" | "ticket" => "\t\r\n",
+        "default" => "\t\n",
+        _ => "",
+    };
+    let stray = value.chars().find(|c| c.is_control() && !allowed.contains(*c))?;
+    let advice = if stray == '\r' { "convert its file's Windows line endings" } else { "remove it" };
+    Some(format!("has the control character {}; {advice}", Quoted(&stray.to_string())))
+}
+
+pub(super) fn variable(option: &Arg) -> Option<&str> {
+    option.get_env().and_then(OsStr::to_str)
 }
 
 /// The arguments of a command and of all its subcommands.
@@ -129,6 +167,10 @@ pub(super) fn without_conflicts(root: Command, words: &[OsString]) -> Command {
 /// The arguments that conflict with any of `given`.
 pub(super) fn conflicting(command: &Command, given: &[Id]) -> Vec<Id> {
     let mut found = Vec::new();
+    for (one, other) in ALTERNATIVES.map(|(one, other)| (Id::from(one), Id::from(other))) {
+        found.extend(given.contains(&one).then(|| other.clone()));
+        found.extend(given.contains(&other).then_some(one));
+    }
     for option in command.get_arguments() {
         // A conflict is declared on only one of the two arguments.
         for other in command.get_arg_conflicts_with(option) {

@@ -1,11 +1,11 @@
 //! The command line. The doc comments here are the `--help` texts.
 //!
-//! Every option has an environment variable, normally `PAXOSKV_` and its name. An empty one counts as unset.
+//! Every option has an environment variable, normally `PAXOSKV_` and its name.
 //!
 //! | Module | Purpose |
 //! |---|---|
 //! | `config`, `environment` | Options from a TOML file and from environment variables |
-//! | `audit` | Warnings about options that have no effect |
+//! | `audit` | Refusing settings that would not do what the user meant |
 //! | `groups` | The groups of commands in the help |
 //! | `usage` | One-line usage errors |
 //! | `parse` | Parsers for option values |
@@ -211,7 +211,8 @@ mod tests {
             // create a pass, change its permissions, or make keys disappear.
             let is_exception = |long| match command.get_name() {
                 "ticket" => ["read-only", "metrics", "prefix", "bucket", "for"].contains(&long),
-                "bench" | "erase" => long == "prefix",
+                "bench" => ["prefix", "bucket"].contains(&long),
+                "erase" => long == "prefix",
                 "set" | "update" => long == "ttl",
                 _ => false,
             };

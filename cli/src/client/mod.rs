@@ -10,7 +10,6 @@
 //! | `erase_prefix` | `erase --prefix` |
 //! | `update` | `update` and its command |
 //! | `value` | Reading the value of a write |
-//! | `misread` | Warnings about keys and values |
 //! | `watch` | `watch` and its quorum notices |
 //! | `listings` | `keys`, `locks` and `sessions` |
 //! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
@@ -29,7 +28,6 @@ mod erase_prefix;
 pub(super) mod identity;
 mod js_store;
 mod listings;
-mod misread;
 pub(super) mod observer;
 mod omitted;
 pub(super) mod oneshot;

@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures::StreamExt;
+use paxoskv::codec::Escaped;
 use paxoskv::{Effect, Error, NativeNode, Secret, Settings};
 
 use super::deadline::{Deadline, TIMEOUT};
@@ -14,8 +15,8 @@ use super::{addresses, observer, operation};
 use crate::args::{ConnectionArgs, Operation};
 use crate::failure::{Exit, Failure};
 use crate::output::logs;
+use crate::system::secret;
 use crate::system::signals::{self, Signals};
-use crate::system::{secret, warnings};
 
 /// How long a watch waits for a connection before it prints a notice.
 const NOTICE_AFTER: Duration = Duration::from_secs(10);
@@ -61,7 +62,6 @@ pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Res
         }
         done => done,
     };
-    warn_of_other_size(&node, &connection).await;
     let has_libp2p = addresses.iter().any(|address| address.starts_with('/'));
     let limit = if has_libp2p { LIBP2P_LEAVE_TIMEOUT } else { LEAVE_TIMEOUT };
     tokio::time::timeout(limit, node.leave()).await.ok();
@@ -76,19 +76,6 @@ fn mention_size(mut failure: Failure, bytes: usize) -> Failure {
     failure
 }
 
-/// A reconfigured cluster accepts clients that expect another size.
-async fn warn_of_other_size(node: &NativeNode, connection: &ConnectionArgs) {
-    if let Some(expected) = connection.cluster_size
-        && let Some(status) = node.cluster().statuses().next().await
-        && status.cluster_size != u32::from(expected)
-    {
-        warnings::warn(format!(
-            "--cluster-size is {expected}, but the cluster now has {} seats",
-            status.cluster_size
-        ));
-    }
-}
-
 /// Clears `unconnected` once a seat is connected, and prints a notice if that is slow. Never returns.
 async fn track_first_connection(node: &NativeNode, unconnected: &Cell<bool>, addresses: &[String]) {
     if unconnected.get() {
@@ -100,7 +87,7 @@ async fn track_first_connection(node: &NativeNode, unconnected: &Cell<bool>, add
                 Some(why) => why,
                 None => Unreachable::examine(addresses).await.to_string(),
             };
-            logs::print(format!("waiting: {why}\n"));
+            logs::print(format!("waiting: {}\n", Escaped(&why)));
             connected.await;
         }
         unconnected.set(false);

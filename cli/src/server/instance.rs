@@ -1,11 +1,12 @@
 //! `node --peers`: runs an instance that finds its own role.
 
+use paxoskv::codec::Escaped;
 use paxoskv::ws::peers::split;
 use paxoskv::{NativeNode, Secret};
 use paxoskv_core::instance::HANDOVER_TIMEOUT;
-use tracing::{info, warn};
+use tracing::info;
 
-use super::launch::{builder, enable_libp2p, libp2p_option};
+use super::launch::{builder, enable_libp2p};
 use super::leave::{EXIT_TIMEOUT, exit_within};
 use super::shell;
 use crate::args::NodeArgs;
@@ -16,9 +17,6 @@ pub(super) async fn run(args: &NodeArgs, secret: &Option<Secret>) -> Result<Exit
     let mut builder = builder(args, secret)?.peers(&args.peers);
     if has_multiaddrs(args) {
         builder = enable_libp2p(builder, args)?;
-    } else if let Some(option) = libp2p_option(args) {
-        // A file or variable that fixed seats share must not stop an instance.
-        warn!("{option} is ignored: it needs multiaddrs as --peers");
     }
     if args.elastic {
         builder = builder.elastic();
@@ -66,11 +64,15 @@ fn banner(node: &NativeNode, args: &NodeArgs) -> String {
     if node.multiaddrs().is_empty() && (has_multiaddrs(args) || node.address().is_none()) {
         return format!(
             "an observer in cluster {}, because it can bind none of its peers' addresses",
-            args.cluster
+            Escaped(&args.cluster)
         );
     }
     let all = node.address().map(|address| address.to_string()).into_iter().chain(node.multiaddrs().to_vec());
     let address = all.collect::<Vec<_>>().join(" and ");
     let data = node.folder().map_or("memory".into(), |folder| folder.display().to_string());
-    format!("an instance in cluster {}, listening on {address}, data in {data}", args.cluster)
+    format!(
+        "an instance in cluster {}, listening on {address}, data in {}",
+        Escaped(&args.cluster),
+        Escaped(&data)
+    )
 }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use paxoskv::admin::Seat;
+use paxoskv::codec::Escaped;
 use paxoskv::host::data_folder;
 use paxoskv::storage::LogStorage;
 use paxoskv::{NativeBuilder, NativeNode, Secret, Settings, native};
@@ -115,7 +116,7 @@ pub(super) fn builder(args: &NodeArgs, secret: &Option<Secret>) -> Result<Native
 }
 
 /// The first given option that only libp2p uses.
-pub(super) fn libp2p_option(args: &NodeArgs) -> Option<&'static str> {
+fn libp2p_option(args: &NodeArgs) -> Option<&'static str> {
     let options = [
         ("--libp2p-listen", &args.libp2p_listen),
         ("--libp2p-announce", &args.common.libp2p_announce),
@@ -233,7 +234,11 @@ pub(super) fn banner(node: &NativeNode, args: &NodeArgs) -> String {
     } else {
         format!(" of {}", args.cluster_size)
     };
-    format!("{seat}{of} in cluster {}, listening on {address}, data {data}", args.cluster)
+    format!(
+        "{seat}{of} in cluster {}, listening on {address}, data {}",
+        Escaped(&args.cluster),
+        Escaped(&data)
+    )
 }
 
 /// Waits until the node stops, or is stopped by a signal. If `restart` resolves first, the node leaves and its result

@@ -5,18 +5,19 @@ use std::path::PathBuf;
 
 use paxoskv_core::Seat;
 
-/// `$XDG_DATA_HOME/paxoskv`, falling back to `~/.local/share/paxoskv`. `None` if there is no home directory either.
+/// `$XDG_DATA_HOME/paxoskv`, falling back to `~/.local/share/paxoskv`. `None` if there is no home directory either,
+/// or if the path has a control character, as it does after a shell has read a file with Windows line endings.
 pub(crate) fn data_home() -> Option<PathBuf> {
     // The XDG specification ignores relative paths.
     let xdg = env::var_os("XDG_DATA_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
     let data = xdg.or_else(|| env::home_dir().map(|home| home.join(".local/share")))?;
-    Some(data.join("paxoskv"))
+    (!data.to_string_lossy().contains(char::is_control)).then(|| data.join("paxoskv"))
 }
 
 /// Returns a seat's default data directory, `$XDG_DATA_HOME/paxoskv/CLUSTER/SEAT`.
 ///
-/// `XDG_DATA_HOME` defaults to `~/.local/share`. Returns `None` if neither it nor the home directory is known. The
-/// cluster's name is percent-encoded so that it cannot escape the directory.
+/// `XDG_DATA_HOME` defaults to `~/.local/share`. Returns `None` if neither it nor the home directory is known, or if
+/// the path has control characters. The cluster's name is percent-encoded so that it cannot escape the directory.
 pub fn data_folder(cluster: &str, seat: Seat) -> Option<PathBuf> {
     Some(cluster_folder(cluster)?.join(seat.get().to_string()))
 }

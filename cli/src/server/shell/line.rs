@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use clap::{Command, CommandFactory, Parser, Subcommand};
 
 use crate::args::audit::Audit;
+use crate::args::config::Config;
 use crate::args::{
     BackupArgs, CreateBucketArgs, DropBucketArgs, EraseArgs, GetArgs, KeysArgs, LocksArgs, Operation,
     OwnerArgs, PutArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, SetArgs, StatusArgs,
@@ -120,18 +121,27 @@ pub(super) fn commands(text: &str) -> Vec<String> {
 
 /// Whether a command asks for JSON.
 pub(super) fn wants_json(command: &str) -> bool {
-    environment::wants_json(shlex::split(command).unwrap_or_default())
+    environment::wants_json(with_config(&split(command).unwrap_or_default()))
+}
+
+fn split(text: &str) -> Option<Vec<OsString>> {
+    Some(shlex::split(text)?.into_iter().map(Into::into).collect())
+}
+
+/// Adds the options of the configuration file.
+fn with_config(typed: &[OsString]) -> Vec<OsString> {
+    Config::current().map_or_else(|| typed.to_vec(), |config| config.complete(&grammar(), typed.to_vec()))
 }
 
 /// Parses one command, with shell-style quotes, backslashes and `#` comments.
 pub(super) fn parse(text: &str) -> Result<Line, Failure> {
-    let Some(words) = shlex::split(text) else {
+    let Some(typed) = split(text) else {
         return Err(Failure::new(Exit::Usage, "unclosed quote or trailing backslash"));
     };
-    if words.is_empty() {
+    if typed.is_empty() {
         return Ok(Line::Nothing);
     }
-    let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
+    let words = with_config(&typed);
     let operation = match environment::parse::<Grammar>(Grammar::command(), &words).map(|line| line.command) {
         Ok(Commands::Put(args)) => args.into(),
         Ok(Commands::Set(args)) => args.into(),
@@ -156,8 +166,8 @@ pub(super) fn parse(text: &str) -> Result<Line, Failure> {
         Err(error) if !error.use_stderr() => return Ok(Line::Help(error.to_string())),
         Err(error) => return Err(usage::failure::<Grammar>(&error, "help")),
     };
-    if let Some(audit) = Audit::new(&grammar(), &words, None) {
-        audit.check_shell_command();
+    if let Some(audit) = Audit::new(&grammar(), &typed, Config::current()) {
+        audit.check_shell_command()?;
     }
     Ok(Line::Operation(Box::new(operation)))
 }

@@ -1,4 +1,4 @@
-//! Every option, variable and configuration key takes effect, or is refused or reported by name.
+//! Every option, variable and configuration key takes effect, or is refused or logged by name.
 
 use std::collections::BTreeSet;
 
@@ -93,7 +93,7 @@ fn line_for(command: &str, variables: &BTreeSet<String>) -> String {
         "backup" | "restore" | "inspect" | "man" => "missing/file",
         "relay" => "--web missing",
         "completions" => "bash",
-        "ticket" => "--read-only",
+        "ticket" => "--for 1h",
         _ => "",
     };
     let secret = if variables.contains("PAXOSKV_SECRET_FILE") { "--secret-file missing" } else { "" };
@@ -108,24 +108,24 @@ fn every_command_names_every_setting_that_it_ignores() {
     let key = |variable: &str| variable["PAXOSKV_".len()..].to_lowercase().replace('_', "-");
     let has_key = |key: &String| {
         !key.starts_with("pass-")
-            && !["seat", "keys-prefix", "set-ttl", "update-ttl", "erase-prefix"].contains(&key.as_str())
+            && !["seat", "bench-bucket", "keys-prefix", "set-ttl", "update-ttl", "erase-prefix"]
+                .contains(&key.as_str())
     };
     // The shell of `demo` reads further variables, and is tested below.
     for (command, own) in commands.iter().filter(|(command, _)| command != "demo") {
         let line = line_for(command, own);
         let keys: Vec<String> = all.difference(own).map(|name| key(name)).filter(has_key).collect();
         desk.save("all.toml", keys.iter().map(|key| format!("{key} = 'x'\n")).collect::<String>());
-        let is_typed = |name: &str| {
-            ["seat", "config"].contains(&&*key(name))
-                || line.contains(&format!("--{}", key(name).trim_start_matches("pass-")))
+        // The next two tests show that these are refused.
+        let is_refused = |name: &str| match command.as_str() {
+            "put" | "set" | "update" => name == "PAXOSKV_TTL",
+            "ticket" => ["PAXOSKV_PREFIX", "PAXOSKV_BUCKET"].contains(&name),
+            _ => false,
         };
-        let empty = own.iter().filter(|name| !is_typed(name)).map(|name| (name.clone(), ""));
-        let unread = all.difference(own).map(|name| (name.clone(), "x"));
-        let misspelt = own.iter().map(|name| (format!("{name}X"), "x"));
-        let set: Vec<_> = empty.chain(unread).chain(misspelt).collect();
-        let variables: String = set.iter().map(|(name, value)| format!("{name}={value} ")).collect();
+        let unread: Vec<String> = all.difference(own).filter(|name| !is_refused(name)).cloned().collect();
+        let variables: String = unread.iter().map(|name| format!("{name}=x ")).collect();
         let printed = desk.run_bare(&format!("{variables} --config all.toml {line}"), "");
-        for name in set.into_iter().map(|(name, _)| name).chain(keys.iter().map(|key| format!("`{key}`"))) {
+        for name in unread.into_iter().chain(keys.iter().map(|key| format!("`{key}`"))) {
             assert_reports(&printed, &format!("{name} is ignored"));
         }
     }
@@ -134,63 +134,81 @@ fn every_command_names_every_setting_that_it_ignores() {
 #[test]
 fn ticket_withholds_the_secret_if_a_pass_may_be_meant() {
     let desk = Desk::new();
-    let variables = "READ_ONLY=true READONLY=1 PREFIX=a FOR=1h PASS_PREFIX= PASS_BUCKET= PASS_FOR= PASS_READ_ONLY= PASS_TTL=1h";
-    for variable in variables.split(' ') {
-        let printed = desk.run(&format!("PAXOSKV_{variable} ticket"));
-        assert!(printed.failed(2).contains(variable.split('=').next().unwrap()), "{printed:?}");
-        assert_eq!(printed.text(), "");
+    let unread = "READ_ONLY=true READONLY=1 PREFIX=a BUCKET=shop FOR=1h PASS_TTL=1h";
+    for variable in unread.split(' ').chain("PASS_PREFIX= PASS_BUCKET= PASS_FOR= PASS_READ_ONLY=".split(' '))
+    {
+        for command in ["ticket", "ticket --for 1h"] {
+            let printed = desk.run(&format!("PAXOSKV_{variable} {command}"));
+            assert!(printed.failed(2).contains(variable.split('=').next().unwrap()), "{printed:?}");
+            assert_eq!(printed.text(), "");
+        }
     }
-    assert!(desk.run("PAXOSKV_PASS_READ_ONLY=true ticket").done().line().starts_with("pass1."));
+    assert!(desk.run("PAXOSKV_PASS_READ_ONLY=true ticket --for 1h").done().line().starts_with("pass1."));
     assert!(desk.run("PAXOSKV_PASS_READ_ONLY=false ticket").done().line().starts_with("PAXOSKV:"));
-    desk.warns("PAXOSKV_READ_ONLY=true ticket --for 1h", "PAXOSKV_PASS_READ_ONLY");
-    desk.warns("PAXOSKV_BUCKET=shop ticket", "the cluster's secret, not a pass");
+    desk.run("PAXOSKV_BUCKET=shop ticket --for 1h --bucket shop").done();
 }
 
 #[test]
-fn warns_about_options_without_effect() {
+fn refuses_options_without_effect() {
     let desk = Desk::new();
     for (line, words) in [
-        ("put k v --bound-to-bucket b", "--bound-to-bucket is ignored"),
-        ("PAXOSKV_DEFAULT=d get k --wait", "PAXOSKV_DEFAULT: --default is ignored"),
-        ("PAXOSKV_LOCAL=1 get k --wait", "PAXOSKV_LOCAL is ignored: --wait overrides it"),
-        ("PAXOSKV_TTL=5s set m v", "PAXOSKV_TTL is ignored: `set` does not read it"),
-        ("PAXOSKV_PREFIX=p erase m", "PAXOSKV_PREFIX is ignored: `erase` does not read it"),
-        ("PAXOSKV_TTL=5s put k v", "PAXOSKV_TTL is ignored: `put` does not read it"),
-        ("PAXOSKV_BUCKET=b lock l -- true", "PAXOSKV_BUCKET is ignored"),
-        ("PAXOSKV_SECRET=x get k", "did you mean PAXOSKV_SECRET_FILE?"),
-        ("RUST_LOG=other=debug paxoskv_bukcet=b get k", "did you mean PAXOSKV_BUCKET?"),
-        ("ticket --for 1h --cluster other", "--cluster is ignored"),
-        ("ticket --prefix=", "--prefix is empty"),
-        ("get k --log=", "--log is ignored"),
-        ("get k --log warning", "--log reads \"warning\" as a module"),
+        ("put k v --bound-to-bucket b", "--bound-to-bucket would have no effect"),
+        ("update k --until 1h -- cat", "--until would have no effect"),
+        ("get k --wait --default d", "--default would have no effect"),
+        ("lock l --conflict-exit-code 9 -- true", "it needs --timeout"),
+        ("ticket --for 1h --cluster other", "--cluster would have no effect"),
+        ("node --memory --peers 127.0.0.1:1 --libp2p-listen /ip4/127.0.0.1/tcp/0", "multiaddrs as --peers"),
+        ("PAXOSKV_TTL=5s set k v", "use --ttl"),
+        ("PAXOSKV_TTL=5s put k v", "use --until"),
+        ("paxoskv_bukcet=b put k v", "did you mean PAXOSKV_BUCKET?"),
+        ("get k --log warning", "--log has no level \"warning\""),
+        ("get k --peers=", "at least one address"),
+        ("XDG_DATA_HOME=here restore missing", "XDG_DATA_HOME must be an absolute path"),
+        ("restore missing --data=~/data", "not expanded"),
     ] {
-        desk.warns(line, words);
+        let printed = desk.run(line);
+        assert!(printed.failed(2).contains(words), "{line}: {printed:?}");
     }
-    assert_reports(&desk.run("XDG_DATA_HOME=here restore missing"), "XDG_DATA_HOME is ignored");
-    assert_reports(&desk.run("restore missing --data=~/data"), "not expanded");
-    desk.run("PAXOSKV_DATA=d PAXOSKV_FENCING_TOKEN=1 PAXOSKV_SERVICE_HOST=h PAXOSKV_LOCAL=0 get k --wait")
-        .done();
-    desk.run("PAXOSKV_TYPO=1 get k --log error").done();
+    desk.run("get k").failed(3);
+    // The command line overrides PAXOSKV_AT, which names a running node.
+    desk.run(&format!("get k --peers 127.0.0.1:{} --timeout 100ms", free_port())).failed(4);
+
+    // Commands can share an environment.
+    for line in [
+        "put k v --log=",
+        "PAXOSKV_DEFAULT=d PAXOSKV_LOCAL=1 get k --wait",
+        "PAXOSKV_TTL=5s set m v --ttl 1h",
+        "PAXOSKV_PREFIX=p erase m",
+        "PAXOSKV_BUCKET=b lock l -- true",
+        "PAXOSKV_DATA=d PAXOSKV_FENCING_TOKEN=1 PAXOSKV_SERVICE_HOST=h PAXOSKV_LOCAL=0 get k --wait",
+        "PAXOSKV_TYPO=1 get k --log error",
+    ] {
+        desk.run(line).done();
+    }
+    desk.warns("RUST_LOG=other=debug PAXOSKV_SECRET=x get k", "did you mean PAXOSKV_SECRET_FILE?");
 }
 
 #[test]
-fn warns_about_misread_configuration() {
+fn refuses_misread_configuration() {
     let desk = Desk::new();
-    desk.run("put k v").done();
-    for (text, line, words) in [
-        ("default = 1.10", "get k", "line 1: `default` is read as 1.1; quote it to keep 1.10"),
-        ("bucket = 2026_01", "keys", "`bucket` is read as 202601"),
-        ("bucket = []", "keys", "`bucket` takes one value"),
-        ("[bucket]\nname = 'b'", "keys", "`bucket` is read as one string"),
-        ("config = 'other'", "keys", "`config` is ignored"),
-        ("\nlocal = true", "get k --wait", "line 2: `local` is ignored: --wait overrides it"),
+    for (text, words) in [
+        ("default = 1.10", "line 1: `default` would be read as 1.1; quote it to keep 1.10"),
+        ("bucket = 2026_01", "`bucket` would be read as 202601"),
+        ("bucket = []", "`bucket` takes one value"),
+        ("[bucket]\nname = 'b'", "`bucket` cannot be a section"),
+        ("\ncluster = '''\nshop\n'''", "line 2: --cluster has the control character"),
+        ("config = 'other'", "cannot include another"),
+        ("secret_file = 'secret'", "did you mean `secret-file`?"),
     ] {
         desk.save("c.toml", text);
-        desk.warns(&format!("{line} --config c.toml"), words);
+        let printed = desk.run("get k --config c.toml");
+        assert!(printed.failed(2).contains(words), "{text}: {printed:?}");
     }
     assert!(desk.run("keys --config=").failed(2).contains("--config is empty"));
-    desk.save("c.toml", "secret_file = 'secret'");
-    assert!(desk.run("keys --config c.toml").failed(2).contains("did you mean `secret-file`?"));
+    desk.save("c.toml", "bucket = 'staging'\nttl = '5s'\ndata = 'nodes'");
+    for line in ["status", "set k v"] {
+        desk.run(&format!("{line} --config c.toml")).done();
+    }
 }
 
 #[test]
@@ -199,22 +217,17 @@ fn relative_paths_start_at_the_working_directory() {
     desk.save("etc/c.toml", "secret-file = 'secret'");
     desk.run_bare("keys --config etc/c.toml", "").done();
     desk.save("etc/secret", "another secret of some length");
-    let printed = desk.run_bare("keys --config etc/c.toml", "");
-    assert_eq!(printed.status, Some(0));
-    assert_reports(&printed, "relative paths start at the working directory");
+    assert!(desk.run_bare("keys --config etc/c.toml", "").failed(2).contains("write an absolute path"));
 }
 
 #[test]
-fn shell_warns_for_each_command() {
+fn shell_commands_read_the_file_and_are_checked() {
     let desk = Desk::new();
-    desk.save("c.toml", "timeout = '1s'");
-    let script = "put k v --bound-to-bucket b\nget k --json\n";
+    desk.save("c.toml", "bucket = 'staging'");
+    let script = "put a 1\nput b 2 --bound-to-bucket b\nkeys --bucket staging\n";
     let printed = desk.shell("PAXOSKV_CONFIG=c.toml PAXOSKV_ERASABLE=1", script);
-    assert_reports(&printed, "`timeout` is ignored");
-    assert_reports(&printed, "--bound-to-bucket is ignored");
-    let erasable: Vec<_> = printed.err.iter().filter(|line| line.contains("PAXOSKV_ERASABLE")).collect();
-    assert_eq!(erasable, [r#"{"warnings":["PAXOSKV_ERASABLE is ignored: `get` does not read it"]}"#]);
-    assert_reports(&desk.run("demo --cluster-size 1"), "PAXOSKV_SECRET_FILE is ignored");
+    assert_eq!((printed.status, printed.text().as_str()), (Some(2), "1\na\n"), "{printed:?}");
+    assert_reports(&printed, "--bound-to-bucket would have no effect");
 }
 
 #[test]
@@ -225,6 +238,21 @@ fn standard_error_stays_one_json_object() {
         let object: Json = serde_json::from_str(&printed.err.concat()).unwrap();
         assert_eq!((printed.status, object["warnings"].as_array().map(Vec::len)), (Some(status), Some(2)));
     }
+}
+
+#[test]
+fn bench_keeps_only_a_bucket_that_it_is_given() {
+    let desk = Desk::new();
+    let bench = "PAXOSKV_BUCKET=app bench --clients 2 --seconds 0.1";
+    let printed = desk.run(bench).done();
+    let own = printed.out[0].strip_prefix("bucket bench-").expect("its name comes first");
+    for bucket in ["", "app", &format!("bench-{own}")] {
+        assert_eq!(desk.run(&format!("keys --bucket={bucket}")).done().text(), "");
+    }
+    desk.run(&format!("{bench} --bucket kept")).done();
+    assert_ne!(desk.run("keys --bucket kept").done().text(), "");
+    desk.run("bucket drop kept").done();
+    assert!(desk.run("bench --keys 1 --prefix shared").failed(2).contains("--bucket"));
 }
 
 #[test]

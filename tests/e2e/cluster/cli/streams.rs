@@ -51,28 +51,19 @@ fn a_value_that_takes_its_time_on_standard_input_is_no_slow_call() {
     input.write_all(b"late\n").unwrap();
     drop(input);
     assert_eq!(put.end().done().line(), "late");
-}
 
-#[test]
-fn a_shell_that_reads_a_value_can_be_stopped() {
-    let mut cluster = Cluster::default();
-    let path = pipe(&cluster);
-    let mut shell = cluster.shell(1);
-    cluster.start(2);
-    shell.ask("put before 1");
-    shell.enter(&format!("put k @{}", path.display()));
-    // Opened for writing, it has a reader: the shell.
-    let _writer = std::fs::OpenOptions::new().write(true).open(&path).unwrap();
-    shell.signal(Signal::SIGTERM);
-    assert_eq!(shell.end().status, Some(0));
+    // Any bytes come back as they were.
+    let (file, contents) = (cluster.folder().join("bytes"), Vec::from_iter((0..=255).chain(*b"\r\n\n")));
+    Process::start(&["put", "bytes", "-", "--raw", "--at", &at], &contents).end().done();
+    let save = by(&format!("exec \"$@\" >'{}'", file.display()));
+    Process::start_by(&save, &["get", "bytes", "--raw", "--at", &at], b"").end().done();
+    assert_eq!(std::fs::read(file).unwrap(), contents);
 }
 
 #[test]
 fn a_watch_whose_output_is_not_read_can_be_stopped() {
     let cluster = Cluster::up(&[]);
-    let file = cluster.folder().join("long");
-    std::fs::write(&file, "x".repeat(200_000)).unwrap();
-    cluster.run(1, &["put", "k", &format!("@{}", file.display())]).done();
+    Process::start(&["put", "k", "-", "--at", &cluster.address(1)], &vec![b'x'; 200_000]).end().done();
     let path = pipe(&cluster);
     let script = format!("exec \"$@\" >'{}'", path.display());
     let watch = Process::start_by(&by(&script), &["watch", "k", "--at", &cluster.address(1)], b"");
@@ -136,7 +127,7 @@ fn a_watch_of_nobody_says_so() {
 }
 
 #[test]
-fn a_variable_that_is_empty_is_unset_and_a_switchs_can_be_a_number() {
+fn reads_or_refuses_empty_numeric_and_crlf_variables() {
     let cluster = Cluster::up(&[]);
     let (at, data) = (cluster.address(1), cluster.data(4).display().to_string());
     let with = |variables: &[&str], arguments: &[&str]| {
@@ -144,10 +135,22 @@ fn a_variable_that_is_empty_is_unset_and_a_switchs_can_be_a_number() {
         Process::start_by(&by, arguments, b"").end()
     };
     let put = |variables: &[&str]| with(variables, &["put", "k", "v", "--at", &at]);
-    let empty = ["PAXOSKV_SECRET_FILE=", "PAXOSKV_TIMEOUT=", "PAXOSKV_CLUSTER=", "PAXOSKV_JSON="];
-    let printed = put(&empty);
-    assert_eq!((printed.status, printed.line(), printed.err.len()), (Some(0), "v", empty.len()));
-    assert!(printed.err.iter().all(|line| line.contains("it is empty")), "{printed:?}");
+    let empty = ["PAXOSKV_SECRET_FILE=", "PAXOSKV_TIMEOUT=", "PAXOSKV_AT=", "PAXOSKV_JSON="];
+    assert_eq!(put(&empty).done().line(), "v");
+    for variable in ["PAXOSKV_CLUSTER=", "PAXOSKV_BUCKET=", "PAXOSKV_UNTIL="] {
+        assert!(put(&[variable]).failed(2).contains("is empty"), "{variable}");
+    }
+    // As a shell reads them from a file with Windows line endings.
+    for name in ["BUCKET", "CLUSTER", "CONFIG", "DATA", "DEFAULT", "JSON", "TIMEOUT"] {
+        let printed = put(&[&format!("PAXOSKV_{name}=1\r")]);
+        assert!(
+            printed.failed(2).contains(&format!("PAXOSKV_{name} has the control character")),
+            "{printed:?}"
+        );
+    }
+    assert_eq!(with(&[&format!("PAXOSKV_PEERS={at}\r")], &["get", "k"]).done().line(), "v");
+    assert!(with(&[], &["get", "k", "--bucket", "b\r"]).failed(2).contains("Windows line endings"));
+    assert!(with(&["XDG_DATA_HOME=/tmp\r"], &["restore", "missing"]).failed(2).contains("XDG_DATA_HOME"));
     for yes in ["PAXOSKV_JSON=1", "PAXOSKV_JSON=yes", "PAXOSKV_JSON=true"] {
         assert_eq!(put(&[yes]).done().json()["value"], "v", "{yes}");
     }
