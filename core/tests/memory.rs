@@ -9,8 +9,8 @@ use futures::{FutureExt, StreamExt};
 use paxoskv_core::replica::{Input, Output, Replica};
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{
-    CallId, Entry, Incarnation, KeyVersion, Lease, Moment, NodeId, Opening, RequestId, Seat, SessionId,
-    Settings, SwapId,
+    CallId, Entry, Error, Incarnation, Key, KeyVersion, Lease, Moment, NodeId, Opening, RequestId, Seat,
+    SessionId, Settings, SwapId, Value,
 };
 use paxoskv_support::stepped::{Loaded, Setup, UNRECORDED, World, get, hello, key, put};
 use paxoskv_support::virtual_time;
@@ -272,4 +272,18 @@ fn dropped_futures_leave_no_wakers() {
     }
     let growth = ALLOCATOR.current_usage().saturating_sub(before);
     assert!(growth < POLLS, "{POLLS} polls leave {growth} bytes");
+}
+
+#[test]
+fn a_huge_key_or_value_is_refused_without_a_copy() {
+    let _alone = ALONE.lock();
+    let part = "x".repeat(1 << 20);
+    let huge = vec![part.as_str(); 1_000];
+    ALLOCATOR.reset_peak_usage();
+    let before = ALLOCATOR.current_usage();
+    for error in [Key::new(&huge).unwrap_err(), Value::new(&huge).unwrap_err()] {
+        assert!(matches!(error, Error::TooLarge { size: 1_048_581_003, .. }), "{error}");
+    }
+    let most = ALLOCATOR.peak_usage().saturating_sub(before);
+    assert!(most < 128 << 20, "{most} bytes");
 }

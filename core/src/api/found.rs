@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 
-use crate::codec::{deserialize, display};
+use crate::codec::{Form, deserialize, display};
 use crate::rules::Rules;
 use crate::types::{
     Entry, Error, Generation, Key, KeyVersion, Lease, LockStatus, RequestId, SessionId, Value,
@@ -65,7 +65,7 @@ impl Found {
     /// # Errors
     /// [`Error::Undecodable`] if the value is not a `T`.
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        deserialize(self.cbor())
+        deserialize(self.cbor(), Form::Readable)
             .map_err(|e| Error::undecodable(format_args!("value of {} as {e}", display(self.key.cbor()))))
     }
 

@@ -34,25 +34,29 @@
 // See `docs/internals/formats.md`.
 
 mod canonical;
+mod decoder;
 mod encoding;
 mod head;
 mod hex;
+mod json_keys;
 mod numbers;
 mod quoted;
+mod readable;
 mod reader;
 mod sink;
-mod styled;
-mod successor;
 mod typed;
+mod typed_array;
 mod writer;
 
 pub(crate) use canonical::{canonical, is_canonical, skip, well_formed};
+pub(crate) use decoder::Form;
 pub(crate) use encoding::{Wire, decode, encode, wire_enum, wire_struct};
 pub use head::Head;
 pub use hex::Hex;
+pub(crate) use json_keys::with_keys_as_in;
 pub(crate) use quoted::Quoted;
+pub(crate) use readable::Readable;
 pub use reader::{MAX_DEPTH, Malformed, Reader};
-pub(crate) use sink::sink;
-pub(crate) use successor::{Form, successor};
+pub(crate) use sink::Sink;
 pub(crate) use typed::{deserialize, display};
 pub use writer::Writer;

@@ -1,36 +1,46 @@
-//! Decoding into serde types, whichever language wrote the data.
+//! Decoding into serde types, whichever language or release wrote the data.
 //!
-//! Types such as `SocketAddr` and `Uuid` have one form in CBOR and another in JSON, where the keys of a map are also
-//! always strings. So what does not decode as CBOR is converted to JSON, and decoded by serde_json.
+//! Types such as `SocketAddr` and `Uuid` have a readable and a binary form. JSON also has only strings as the keys of a
+//! map, so what does not decode as CBOR is converted to JSON, and decoded by serde_json.
 
-use std::marker::PhantomData;
-
-use serde::de::{Deserialize, DeserializeOwned, Deserializer};
+use serde::de::DeserializeOwned;
 use serde_path_to_error::Path;
 
-use super::numbers::Lenient;
-use super::{Head, Hex, Malformed, Reader};
+use super::decoder::{Decoder, Form};
+use super::{Head, Hex, Malformed, Reader, typed_array};
 
-type CborError = ciborium::de::Error<std::io::Error>;
-
-/// Decodes one data item. The error names the type, the field and the problem.
-pub(crate) fn deserialize<T: DeserializeOwned>(cbor: &[u8]) -> Result<T, String> {
-    ciborium::from_reader(cbor)
-        .or_else(|_| convert(cbor).map_err(|why| format!("{}: {why}", std::any::type_name::<T>())))
+/// Decodes one data item, which Rust would write in the `usual` form. The error names the type, field and problem.
+pub(crate) fn deserialize<T: DeserializeOwned>(cbor: &[u8], usual: Form) -> Result<T, String> {
+    deserialize_directly(cbor, usual)
+        .map_or_else(|| convert(cbor), Ok)
+        .map_err(|why| format!("{}: {why}", std::any::type_name::<T>()))
 }
 
-/// Like [`deserialize`], without the conversion to JSON.
-pub(super) fn deserialize_directly<T: DeserializeOwned>(cbor: &[u8]) -> Option<T> {
-    ciborium::from_reader(cbor).or_else(|_| ciborium::from_reader(cbor).map(|Converted(item)| item)).ok()
+/// Decodes an item that has only one form, and needs no conversion to JSON.
+///
+/// Numbers are converted last, because that changes the result for a type that accepts both kinds.
+pub(super) fn deserialize_directly<T: DeserializeOwned>(cbor: &[u8], usual: Form) -> Option<T> {
+    let other = if usual == Form::Binary { Form::Readable } else { Form::Binary };
+    for converts in [false, true] {
+        for form in [usual, other] {
+            let mut decoder = Decoder::new(cbor, form, converts);
+            match T::deserialize(&mut decoder) {
+                Ok(item) => return Some(item),
+                Err(_) if decoder.form_has_mattered.get() => {}
+                Err(_) => break,
+            }
+        }
+    }
+    None
 }
 
 fn convert<T: DeserializeOwned>(cbor: &[u8]) -> Result<T, String> {
-    let mut unread = cbor;
-    let error = match ciborium::from_reader(&mut unread) {
-        Ok(Converted(item)) => return Ok(item),
+    let mut decoder = Decoder::new(cbor, Form::Mixed, true);
+    let error = match serde_path_to_error::deserialize(&mut decoder) {
+        Ok(item) => return Ok(item),
         Err(error) => error,
     };
-    if let Ok(json) = Json::of(cbor, cbor.len() - unread.len()) {
+    if let Ok(json) = Json::of(cbor, decoder.reader.position()) {
         match serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(&json.text)) {
             Ok(item) => return Ok(item),
             // The decoder that got further has met the real problem.
@@ -40,49 +50,17 @@ fn convert<T: DeserializeOwned>(cbor: &[u8]) -> Result<T, String> {
             Err(_) => {}
         }
     }
-    let path = ciborium::from_reader(cbor).ok().and_then(|FailedAt::<T>(path, _)| path);
-    Err(describe_cbor(path.as_ref(), &error))
-}
-
-/// A `T` whose numbers may have been converted.
-struct Converted<T>(T);
-
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for Converted<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        serde_path_to_error::deserialize(Lenient(deserializer)).map(Self).map_err(|error| error.into_inner())
-    }
-}
-
-/// Where a [`Converted`] fails. It takes a second pass, because ciborium's deserializer is private.
-struct FailedAt<T>(Option<Path>, PhantomData<T>);
-
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for FailedAt<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let error = serde_path_to_error::deserialize::<_, T>(Lenient(deserializer)).err();
-        Ok(Self(error.map(|error| error.path().clone()), PhantomData))
-    }
-}
-
-fn describe_cbor(path: Option<&Path>, error: &CborError) -> String {
-    let why = match error {
-        CborError::Semantic(_, why) => why,
-        CborError::RecursionLimitExceeded => "it is nested too deeply",
-        CborError::Io(_) | CborError::Syntax(_) => "it is not valid CBOR",
-    };
-    describe(path, why)
+    Err(describe(error.path(), &error.inner().to_string()))
 }
 
 /// Omits the position, which is in a text that the user never sees.
 fn describe_json(path: &Path, error: &serde_json::Error) -> String {
     let position = format!(" at line {} column {}", error.line(), error.column());
-    describe(Some(path), error.to_string().trim_end_matches(&position))
+    describe(path, error.to_string().trim_end_matches(&position))
 }
 
-fn describe(path: Option<&Path>, why: &str) -> String {
-    match path.filter(|path| path.iter().next().is_some()) {
-        Some(path) => format!("at {path}: {why}"),
-        None => why.to_owned(),
-    }
+fn describe(path: &Path, why: &str) -> String {
+    if path.iter().next().is_some() { format!("at {path}: {why}") } else { why.to_owned() }
 }
 
 /// Formats a data item for an error message.
@@ -90,7 +68,7 @@ pub(crate) fn display(cbor: &[u8]) -> String {
     Json::of(cbor, 0).map_or_else(|_| Hex(cbor).to_string(), |json| json.text)
 }
 
-/// A data item as one line of JSON. Tags are skipped, bytes become arrays, and whole floats become integers.
+/// A data item as one line of JSON. Tags are skipped, bytes and typed arrays become arrays, whole floats integers.
 struct Json {
     text: String,
     /// An offset in the CBOR.
@@ -115,6 +93,11 @@ impl Json {
             Head::Map(len) => return self.members(r, len, ['{', '}'], Self::pair),
             Head::Tag(2) => r.bignum()?.map(|n| n.to_string()),
             Head::Tag(3) => r.bignum()?.and_then(|n| Some(format!("-{}", n.checked_add(1)?))),
+            Head::Tag(tag) if typed_array::is_tag(tag) => {
+                let elements =
+                    typed_array::unpack(tag, r.bytes()?).ok_or_else(|| r.malformed("a typed array"))?;
+                Some(Self::of(&elements, 0)?.text)
+            }
             Head::Tag(_) => return r.nested(|r| self.item(r)),
             Head::Positive(n) => Some(n.to_string()),
             Head::Negative(n) => Some((-1 - i128::from(n)).to_string()),

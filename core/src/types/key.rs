@@ -7,18 +7,20 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::key_bytes::KeyBytes;
+use super::value::too_large;
 use super::{Error, Generation};
 use crate::codec::{
-    Head, Hex, Malformed, Quoted, Reader, Wire, Writer, canonical, deserialize, is_canonical, sink,
+    Form, Head, Hex, Malformed, Quoted, Reader, Sink, Wire, Writer, canonical, deserialize, is_canonical,
     wire_struct,
 };
+use crate::settings::{MAX_KEY, MAX_VALUE};
 
 /// A key: any CBOR data item, held in core deterministic encoding (RFC 8949 §4.2.1).
 ///
 /// Two keys are equal if their encodings are equal. The field order of `{"a":1,"b":2}` does not matter, and `1` is the
 /// same key in Rust and in JavaScript, but the float `1.0` differs from the integer `1`. Other values that look
 /// equal also differ between languages: `-0.0`, integers of magnitude 2^53 or more, JavaScript's `Set`, `Map` and
-/// `undefined`, and a `Uuid` or an IP address, which Rust writes in binary. Such a key logs a warning; use a string.
+/// `undefined`, and a `Uuid` or an IP address, which is binary in a Rust key. Such a key logs a warning; use a string.
 ///
 /// ```
 /// use paxoskv_core::Key;
@@ -35,10 +37,11 @@ impl Key {
     ///
     /// # Errors
     /// Returns [`Error::InvalidArgument`] if the value cannot be encoded as CBOR, is nested too deeply, or contains a
-    /// map with a duplicate key.
+    /// map with a duplicate key. Returns [`Error::TooLarge`] if it exceeds 32 MiB; calls check the cluster's own limit.
     pub fn new<T: Serialize + ?Sized>(key: &T) -> Result<Self, Error> {
-        let mut bytes = Vec::with_capacity(64);
-        ciborium::into_writer(key, sink(&mut bytes)).map_err(|error| Error::unwritable("key", error))?;
+        let mut sink = Sink::new(64, MAX_VALUE);
+        ciborium::into_writer(key, &mut sink).map_err(|error| Error::unwritable("key", error))?;
+        let bytes = sink.finish().map_err(|size| too_large("key", size, MAX_KEY))?;
         if is_canonical(&bytes) { Ok(Self(bytes.into())) } else { Self::from_cbor(&bytes) }
     }
 
@@ -67,7 +70,7 @@ impl Key {
     /// # Errors
     /// Returns [`Error::Undecodable`] if the key cannot be deserialised as `T`.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        deserialize(self.cbor()).map_err(|e| Error::undecodable(format_args!("key as {e}")))
+        deserialize(self.cbor(), Form::Binary).map_err(|e| Error::undecodable(format_args!("key as {e}")))
     }
 }
 

@@ -8,8 +8,10 @@ use serde::de::DeserializeOwned;
 
 use super::{Error, Lease, RequestId};
 use crate::codec::{
-    Form, Malformed, Reader, Wire, Writer, deserialize, sink, successor, well_formed, wire_struct,
+    Form, Malformed, Readable, Reader, Sink, Wire, Writer, deserialize, well_formed, wire_struct,
+    with_keys_as_in,
 };
+use crate::settings::MAX_VALUE;
 
 /// Shared bytes without a weak count, which would take memory for every stored key.
 type Bytes = triomphe::Arc<[u8]>;
@@ -36,23 +38,26 @@ enum Repr {
 }
 
 impl Value {
-    /// Creates a value by serialising `value` as CBOR.
+    /// Creates a value by serialising `value` as CBOR. Addresses, UUIDs and the like are strings, as in JSON.
     ///
     /// # Errors
-    /// Returns [`Error::InvalidArgument`] if serialisation fails.
+    /// Returns [`Error::InvalidArgument`] if serialisation fails or the value is nested too deeply, and
+    /// [`Error::TooLarge`] if it exceeds 32 MiB, which is the most that any cluster allows.
     pub fn new<T: Serialize + ?Sized>(value: &T) -> Result<Self, Error> {
-        let mut bytes = Vec::with_capacity(128);
-        ciborium::into_writer(value, sink(&mut bytes)).map_err(|error| Error::unwritable("value", error))?;
-        Ok(Self::plain(&bytes))
+        let mut sink = Sink::new(128, MAX_VALUE);
+        ciborium::into_writer(&Readable::new(value), &mut sink)
+            .map_err(|error| Error::unwritable("value", error))?;
+        Ok(Self::plain(&sink.finish().map_err(|size| too_large("value", size, MAX_VALUE))?))
     }
 
     /// Encodes the value with which an update replaces `stored`.
-    pub(crate) fn successor<T: Serialize + DeserializeOwned>(
-        new: &T,
+    pub(crate) fn replacing<T: Serialize + DeserializeOwned>(
         stored: Option<&[u8]>,
-        form: Form,
+        new: &T,
     ) -> Result<Self, Error> {
-        Ok(Self::plain(&successor(new, stored, form).map_err(|error| Error::unwritable("value", error))?))
+        let value = Self::new(new)?;
+        let quoted = stored.and_then(|stored| with_keys_as_in::<T>(stored, value.cbor()));
+        Ok(quoted.map_or(value, |quoted| Self::plain(&quoted)))
     }
 
     /// Creates a value from one CBOR data item. The bytes are kept unchanged.
@@ -86,12 +91,13 @@ impl Value {
     /// Deserialises the value.
     ///
     /// Integers are accepted for floats, and whole floats for integers, because JSON and JavaScript do not distinguish
-    /// them. A value that was written as JSON decodes as it would with serde_json, such as a `SocketAddr` from a string.
+    /// them. Addresses and UUIDs can be strings or in serde's binary form. A value that was written as JSON decodes as
+    /// it would with serde_json.
     ///
     /// # Errors
     /// Returns [`Error::Undecodable`] if the value cannot be deserialised as `T`.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        deserialize(self.cbor()).map_err(|e| Error::undecodable(format_args!("value as {e}")))
+        deserialize(self.cbor(), Form::Readable).map_err(|e| Error::undecodable(format_args!("value as {e}")))
     }
 
     /// CBOR `true`: the value of internal registers for which it only matters that they are decided.
@@ -104,6 +110,10 @@ impl Value {
         item.write(&mut bytes);
         Self::plain(bytes.written())
     }
+}
+
+pub(super) fn too_large(what: &str, size: usize, limit: usize) -> Error {
+    Error::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 }
 }
 
 impl fmt::Debug for Value {

@@ -12,7 +12,6 @@ use super::sliding::swap::SlidingSwap;
 use super::sliding::write::SlidingWrite;
 use crate::api::call::{BoxFuture, Caller, Limit, Target, Try, bucket_method, timeout_method};
 use crate::api::{Chosen, Cluster, Found, IntoKey, IntoValue, Put, Session};
-use crate::codec::Form;
 use crate::types::{Bucket, Error, Key, KeyVersion, SessionId, Value};
 use crate::wire::Op;
 
@@ -84,7 +83,7 @@ impl Cluster {
     /// A node combines its concurrent updates and sets of a key, and nodes take turns. Keep `change` short, because the
     /// others wait for it. To leave the key unchanged in some cases, use [`update_if`](Self::update_if).
     ///
-    /// A value that has addresses or UUIDs as text, as JSON does, [keeps them as text](Update::human_readable).
+    /// The result replaces the whole value. To keep fields that `T` lacks, give it a `#[serde(flatten)]` map.
     ///
     /// # Errors
     /// The errors of [`swap`](Self::swap), and [`Error::Undecodable`] if the value is not a `T`. After a timeout the
@@ -94,8 +93,8 @@ impl Cluster {
         key: impl IntoKey,
         mut change: impl FnMut(Option<T>) -> T + Send + 'a,
     ) -> Update<'a> {
-        let change = move |old: Option<&Found>, form| {
-            Value::successor(&change(old.map(Found::value).transpose()?), old.map(Found::cbor), form)
+        let change = move |old: Option<&Found>| {
+            Value::replacing(old.map(Found::cbor), &change(old.map(Found::value).transpose()?))
         };
         Update::new(self, key.into_key(), Box::new(change))
     }
@@ -153,7 +152,7 @@ impl IntoFuture for Swap {
     }
 }
 
-type Change<'a> = Box<dyn FnMut(Option<&Found>, Form) -> Result<Value, Error> + Send + 'a>;
+type Change<'a> = Box<dyn FnMut(Option<&Found>) -> Result<Value, Error> + Send + 'a>;
 
 /// A read-modify-write and its options. Created by [`Cluster::update`].
 ///
@@ -164,7 +163,6 @@ pub struct Update<'a> {
     caller: Caller,
     target: Target,
     change: Change<'a>,
-    form: Form,
     /// Applied to each put, because every put needs leases that are named after its own request.
     leases: Vec<Box<dyn Fn(Put) -> Put + Send>>,
     sliding: Option<Sliding>,
@@ -173,18 +171,11 @@ pub struct Update<'a> {
 impl<'a> Update<'a> {
     pub(super) fn new(cluster: &Cluster, key: Result<Key, Error>, change: Change<'a>) -> Self {
         let (caller, target) = (cluster.caller(), Target::new(key));
-        Self { caller, target, change, form: Form::AsStored, leases: Vec::new(), sliding: None }
+        Self { caller, target, change, leases: Vec::new(), sliding: None }
     }
 
     timeout_method!(caller);
     bucket_method!(target.bucket);
-
-    /// Writes addresses, UUIDs and the integer keys of maps as text, as JSON does, even if the old value has none.
-    ///
-    /// By default they are text only if the old value has one of them as text.
-    pub fn human_readable(self) -> Self {
-        Self { form: Form::Text, ..self }
-    }
 
     /// See [`Put::bound_to`].
     pub fn bound_to(self, session: &Session) -> Self {
@@ -237,8 +228,7 @@ impl<'a> Update<'a> {
         let call = self.caller.clone().begin();
         let id = call.key_id(self.target.clone())?;
         let mut change = |old: Option<&Found>| {
-            (self.change)(old, self.form)
-                .and_then(|value| call.check_known_value("value", &value).map(|()| value))
+            (self.change)(old).and_then(|value| call.check_known_value("value", &value).map(|()| value))
         };
         if let Some(sliding) = self.sliding {
             sliding.check(self.leases.is_empty())?;

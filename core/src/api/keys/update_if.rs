@@ -39,12 +39,12 @@ impl Cluster {
     ) -> UpdateIf<'a> {
         let declined_on = Arc::new(Mutex::new(None));
         let seen = Arc::clone(&declined_on);
-        let change = move |old: Option<&Found>, form| {
+        let change = move |old: Option<&Found>| {
             let Some(new) = change(old.map(Found::value).transpose()?) else {
                 *seen.lock().unwrap_or_else(PoisonError::into_inner) = old.cloned();
                 return Err(declined());
             };
-            Value::successor(&new, old.map(Found::cbor), form)
+            Value::replacing(old.map(Found::cbor), &new)
         };
         UpdateIf { update: Update::new(self, key.into_key(), Box::new(change)), declined_on }
     }
@@ -84,7 +84,6 @@ impl UpdateIf<'_> {
         expires_in(time: Duration)
         ttl(ttl: Duration)
         change_ttl(ttl: Duration)
-        human_readable()
     }
 }
 

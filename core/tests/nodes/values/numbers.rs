@@ -103,3 +103,34 @@ fn numbers_that_do_not_fit_are_refused() {
     assert!(value(2.0_f64.powi(127)).decode::<i128>().is_err());
     assert!(Value::new("1").unwrap().decode::<f64>().is_err());
 }
+
+#[test]
+fn a_type_that_accepts_both_kinds_gets_the_stored_one() {
+    let stored = cbor!([1e18, 1.0, 1, Cbor::Tag(1, Box::new(5.into())), u128::MAX, i128::MIN]).unwrap();
+    decodes(Ok(stored.clone()), &stored);
+    decodes(cbor!([u128::MAX, i128::MIN]), &(u128::MAX, i128::MIN));
+}
+
+#[test]
+fn typed_arrays_decode_into_their_elements() {
+    let typed = |tag, bytes: &[u8]| Ok(Cbor::Tag(tag, Box::new(Cbor::Bytes(bytes.to_vec()))));
+    decodes(typed(68, &[1, 2]), &vec![1_u8, 2]);
+    decodes(typed(69, &[1, 0, 0, 255]), &vec![1_u16, 0xff00]);
+    decodes(typed(72, &[127, 128, 255]), &vec![127_i8, -128, -1]);
+    decodes(typed(79, &i64::MIN.to_le_bytes()), &[i64::MIN]);
+    decodes(typed(85, &0.1_f32.to_le_bytes()), &vec![0.1_f32]);
+    decodes(typed(86, &0.1_f64.to_le_bytes()), &vec![0.1_f64]);
+    // Incomplete, and big-endian.
+    for unknown in [typed(69, &[1]), typed(65, &[0, 1])] {
+        assert!(Value::new(&unknown.unwrap()).unwrap().decode::<Vec<u16>>().is_err());
+    }
+}
+
+#[test]
+fn a_surplus_element_is_not_taken_for_the_next_item() {
+    let value = Value::new(&((1, 2, 3), 4)).unwrap();
+    assert!(value.decode::<((u8, u8), u8)>().is_err());
+    let map = Value::new(&BTreeMap::from([((1, 2, 3), 4)])).unwrap();
+    assert!(map.decode::<BTreeMap<(u8, u8), u8>>().is_err());
+    decodes(cbor!([{ "Point" => null }, 1]), &(Shape::Point, Some(1)));
+}

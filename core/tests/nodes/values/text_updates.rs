@@ -1,11 +1,11 @@
-//! An update keeps the form in which addresses are stored.
+//! An update writes addresses as text, and keeps the integer keys of maps as they are stored.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use ciborium::{Value as Cbor, cbor};
-use paxoskv_core::Value;
+use paxoskv_core::{Key, Value};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -85,25 +85,32 @@ fn a_javascript_map_keeps_its_integer_keys() {
 }
 
 #[test]
-fn binary_stays_binary() {
-    let config = |peers| Config { hosts: BTreeMap::from([(1, None)]), peers: vec![address(); peers] };
-    for peers in [0, 1] {
-        assert_updates(config(peers), |config: &mut Config| config.peers.push(address()), config(peers + 1));
-    }
+fn binary_becomes_text() {
+    // A key has the binary form.
+    let old = Config { hosts: BTreeMap::from([(1, None)]), peers: vec![address()] };
+    let binary: Cbor = Key::new(&old).unwrap().decode().unwrap();
+    assert_updates(
+        binary,
+        |_: &mut Config| {},
+        cbor!({ "hosts" => { 1 => null }, "peers" => [TEXT] }).unwrap(),
+    );
 }
 
 #[test]
-fn text_that_would_not_decode_is_avoided() {
-    assert_updates((TEXT, 0.5), |pair: &mut (SocketAddr, f64)| pair.1 = f64::NAN, (address(), f64::NAN));
+fn the_first_address_is_text() {
+    assert_updates(json!([]), |peers: &mut Vec<SocketAddr>| peers.push(address()), [TEXT]);
 }
 
 #[test]
-fn human_readable_writes_the_first_address_as_text() {
-    let mut world = World::new();
-    let node = world.slow(Duration::ZERO);
-    world.run(node.set("empty", json!([]))).unwrap();
-    for key in ["empty", "vacant"] {
-        let written = world.run(node.update(key, |_| vec![address()]).human_readable()).unwrap();
-        assert_eq!(written.value(), Ok(json!([TEXT])));
-    }
+fn an_address_beside_nan_is_text() {
+    assert_updates((TEXT, 0.5), |pair: &mut (SocketAddr, f64)| pair.1 = f64::NAN, (TEXT, f64::NAN));
+}
+
+#[test]
+fn keys_that_would_not_decode_as_strings_become_integers() {
+    assert_updates(
+        json!({ "1": 0.5 }),
+        |map: &mut BTreeMap<i8, f64>| map.extend([(1, f64::NAN)]),
+        BTreeMap::from([(1, f64::NAN)]),
+    );
 }

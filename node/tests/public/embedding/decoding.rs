@@ -1,4 +1,4 @@
-//! Values that were written as JSON decode as they would with serde_json, and errors say what is wrong.
+//! Values decode whichever language or release wrote them, and errors say what is wrong.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -27,12 +27,20 @@ fn stored(text: &str) -> Value {
     Value::from_cbor(json::from_text(text).unwrap()).unwrap()
 }
 
+/// A value in serde's binary forms.
+fn binary(value: &impl Serialize) -> Value {
+    let mut cbor = Vec::new();
+    ciborium::into_writer(value, &mut cbor).unwrap();
+    Value::from_cbor(cbor).unwrap()
+}
+
 #[track_caller]
 fn agrees<T: DeserializeOwned + Serialize + PartialEq + Debug>(text: &str) {
     let expected = Ok(serde_json::from_str::<T>(text).unwrap());
     assert_eq!(stored(text).decode(), expected);
     assert_eq!(Key::from_cbor(stored(text).cbor()).unwrap().decode(), expected);
     assert_eq!(Value::new(expected.as_ref().unwrap()).unwrap().decode(), expected);
+    assert_eq!(binary(expected.as_ref().unwrap()).decode(), expected);
 }
 
 #[test]
@@ -54,13 +62,55 @@ fn decodes_addresses_beside_javascript_types() {
     let value = stored(r#"["::1",{"$cbor":"d901028101"},{"$cbor":"fb43abc16d674ec800"},{"$cbor":"c105"}]"#);
     assert_eq!(value.decode(), Ok(("::1".parse::<IpAddr>().unwrap(), [1], 10_u64.pow(18), 5)));
     let not_a_number = stored(r#"["::1",{"$cbor":"f97e00"}]"#);
-    assert!(not_a_number.decode::<(IpAddr, Option<f64>)>().is_err());
+    assert!(not_a_number.decode::<(IpAddr, f64)>().unwrap().1.is_nan());
 }
 
 #[test]
-fn stored_encodings_stay_binary() {
-    assert_eq!(Value::new(&IpAddr::from([10, 0, 0, 1])).unwrap().cbor(), b"\xa1\x62V4\x84\x0a\0\0\x01");
+fn values_are_text_and_keys_are_binary() {
+    let address = IpAddr::from([10, 0, 0, 1]);
+    assert_eq!(Value::new(&address).unwrap().cbor(), b"\x6810.0.0.1");
+    assert_eq!(Key::new(&address).unwrap().cbor(), b"\xa1\x62V4\x84\x0a\0\0\x01");
     assert_eq!(Key::new(&Uuid::nil()).unwrap().cbor(), [&[0x50][..], &[0; 16]].concat());
+    assert_eq!(Key::new(&(address, Uuid::nil())).unwrap().decode(), Ok((address, Uuid::nil())));
+}
+
+#[test]
+fn reads_back_addresses_within_buffered_types() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    #[serde(tag = "type")]
+    enum Backend {
+        Tcp { address: SocketAddr, id: Uuid },
+    }
+    let backend = Backend::Tcp { address: "[fe80::1%2]:80".parse().unwrap(), id: Uuid::nil() };
+    // JSON can express neither the key nor the float.
+    let value = BTreeMap::from([((1, 2), (backend, f64::INFINITY))]);
+    assert_eq!(Value::new(&value).unwrap().decode(), Ok(value));
+}
+
+#[test]
+fn decodes_binary_forms_alone_and_beside_text() {
+    let (address, id) = (SocketAddr::from(([10, 0, 0, 1], 80)), Uuid::max());
+    let expected = Ok((address, Some(id), vec![address.ip()], f64::INFINITY));
+    for value in [
+        binary(&(address, id, [address.ip()], f64::INFINITY)),
+        binary(&(address, id.to_string(), ["10.0.0.1"], f64::INFINITY)),
+        binary(&("10.0.0.1:80", id, [address.ip()], f64::INFINITY)),
+    ] {
+        assert_eq!(value.decode(), expected);
+    }
+}
+
+#[test]
+fn refuses_to_write_what_is_nested_too_deeply() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    enum Chain {
+        End,
+        Link(Box<Chain>),
+    }
+    let chain = |levels| (1..levels).fold(Chain::End, |chain, _| Chain::Link(Box::new(chain)));
+    assert!(Value::from_cbor(Value::new(&chain(64)).unwrap().cbor()).is_ok());
+    let error = Value::new(&chain(65)).unwrap_err().to_string();
+    assert!(error.ends_with("it is nested more than 64 levels deep"), "{error}");
 }
 
 #[test]
@@ -70,8 +120,9 @@ fn errors_name_the_faulty_field_in_either_encoding() {
     let unknown = "at modes[1]: unknown variant `Slow`, expected `Fast`";
     for (value, reason) in [
         (Value::new(&pool).unwrap(), unknown),
+        (binary(&pool), unknown),
         (stored(&serde_json::to_string(&pool).unwrap()), unknown),
-        (Value::new(&BTreeMap::from([("id", pool.id)])).unwrap(), "missing field `address`"),
+        (binary(&BTreeMap::from([("id", pool.id)])), "missing field `address`"),
         (stored(r#"{"address":"10.0.0.1:80"}"#), "missing field `modes`"),
         (stored(r#"{"address":"10.0.0.1"}"#), "at address: invalid socket address syntax"),
     ] {
