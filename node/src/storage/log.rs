@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use paxoskv_core::Opening;
+use paxoskv_core::codec::Escaped;
 use paxoskv_core::storage::{Loaded, StorageError};
 
 use super::disk::{BLOCK, Disk, WhenFull};
@@ -331,6 +332,7 @@ impl Log {
                 self.rewrite_at = self.plan.rewrite_at.max(length);
             }
             Err(error) => {
+                let error = Escaped(&error.to_string()).to_string();
                 tracing::warn!(%error, "cannot rewrite the store's log; it will grow until a retry succeeds");
                 self.rewrite_at = self.extent.segments + self.plan.rewrite_at;
             }
