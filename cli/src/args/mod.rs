@@ -142,7 +142,7 @@ pub(crate) enum Command {
     Resize(OneShot<ResizeArgs>),
     /// Make a working cluster from the running instances, after a quorum's data is lost for good
     Recover(RecoverArgs),
-    /// Write a consistent snapshot to a file, without keys that have a TTL or are attached to a session
+    /// Write a consistent snapshot to a file, without locks or the keys of clients' sessions
     Backup(OneShot<BackupArgs>),
     /// Create a new cluster from a backup or from surviving data directories
     Restore(RestoreArgs),

@@ -14,7 +14,6 @@
 //! | `listings` | `keys`, `locks` and `sessions` |
 //! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
 //! | `js_store` | Reading the stores of the npm package, for those two |
-//! | `omitted` | The warning about keys that a backup leaves out |
 //! | `recover` | `recover` and its confirmation |
 //! | `aftermath` | Warnings after a backup or a change of the seats |
 //! | `deadline` | A command's time limit |
@@ -29,7 +28,6 @@ pub(super) mod identity;
 mod js_store;
 mod listings;
 pub(super) mod observer;
-mod omitted;
 pub(super) mod oneshot;
 pub(super) mod operation;
 pub(super) mod recover;

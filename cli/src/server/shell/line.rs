@@ -75,7 +75,7 @@ enum Commands {
     Replace(ReplaceArgs),
     /// Change the number of seats; to grow, first start the new nodes with --spare
     Resize(ResizeArgs),
-    /// Write a consistent snapshot to a file, without keys that have a TTL or are attached to a session
+    /// Write a consistent snapshot to a file, without locks or the keys of clients' sessions
     Backup(BackupArgs),
     /// Leave the shell
     #[command(visible_alias = "quit")]
