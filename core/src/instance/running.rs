@@ -83,6 +83,7 @@ pub(super) struct Instance<'a, H: Host, N, C> {
 
 impl<'a, H: Host, N: Network, C: Timer> Instance<'a, H, N, C> {
     pub(super) fn new(host: H, client: H::Node, io: &'a Io<N, C>, plan: Plan, mut random: Random) -> Self {
+        client.cluster().pair_with(None);
         let cluster = client.cluster().name().to_owned();
         io.responder.change(|shared| shared.survey.name.clone_from(&cluster));
         let report = Report { cluster, size: plan.size.into(), nonce: random.name(), ..Report::default() };
@@ -177,6 +178,7 @@ impl<'a, H: Host, N: Network, C: Timer> Instance<'a, H, N, C> {
         self.update(|record| record.claim = Some(seat)).await?;
         let node = self.host.start(seat, size).await?;
         node.dial(&self.report.peers);
+        self.client.cluster().pair_with(Some(node.cluster()));
         self.node = Some(node);
         // If this is the only seat, nobody else can tell the observer that it is back.
         self.client.cluster().redial();
@@ -187,6 +189,7 @@ impl<'a, H: Host, N: Network, C: Timer> Instance<'a, H, N, C> {
     /// Returns whether the store belongs to a cluster.
     pub(super) async fn stop_node(&mut self) -> bool {
         let Some(node) = self.node.take() else { return false };
+        self.client.cluster().pair_with(None);
         node.stop().await;
         node.cluster().id().is_some()
     }

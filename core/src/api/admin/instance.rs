@@ -1,14 +1,57 @@
 //! The calls of an instance to its own nodes.
 
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use futures::channel::oneshot;
+use futures::{FutureExt, StreamExt};
 
-use crate::api::Cluster;
+use crate::api::call::{Call, Caller, Limit};
+use crate::api::{Cluster, Shared};
 use crate::driver::Command;
 use crate::types::{ClusterId, NodeView};
+use crate::wire::{Op, Outcome};
+
+/// The node with the store, for an instance's observer. It dangles while no such node runs. Other nodes have `None`.
+#[derive(Default)]
+pub(in crate::api) struct Partner(Mutex<Option<Weak<Shared>>>);
+
+impl Partner {
+    fn get(&self) -> MutexGuard<'_, Option<Weak<Shared>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Call {
+    /// Runs an operation that describes a node at the instance's own seat. Returns `None` if there is none, or it
+    /// stops meanwhile. The observer would send the operation to any seat.
+    pub(super) async fn at_own_seat(&self, op: Op) -> Option<Outcome> {
+        let cluster = self.cluster.own_seat()?;
+        // Each node has its own clock.
+        let left = self.due.at().map_or(Duration::MAX, |due| due.saturating_sub(self.cluster.now()));
+        Caller { cluster, limit: Limit::Within(left) }.begin().run_boxed(op).await.ok()
+    }
+}
 
 impl Cluster {
+    /// Makes this observer's status and reports those of its instance's other node.
+    pub(crate) fn pair_with(&self, node: Option<&Self>) {
+        *self.shared.partner.get() = Some(node.map_or_else(Weak::new, |node| Arc::downgrade(&node.shared)));
+    }
+
+    pub(super) fn is_paired(&self) -> bool {
+        self.shared.partner.get().is_some()
+    }
+
+    /// For an instance's observer, returns the instance's other node while that holds a seat. This is not a stable API.
+    #[doc(hidden)]
+    pub fn own_seat(&self) -> Option<Self> {
+        let shared = self.shared.partner.get().as_ref()?.upgrade()?;
+        let node = Self { shared, user: self.user };
+        let status = node.statuses().next().now_or_never().flatten()?;
+        (status.seats_store(node.store()) && !self.shared.commands.is_closed()).then_some(node)
+    }
+
     /// `None` once the node has stopped.
     pub(crate) async fn view(&self) -> Option<NodeView> {
         let (reply, view) = oneshot::channel();

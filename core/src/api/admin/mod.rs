@@ -2,7 +2,7 @@
 
 pub(super) mod backup;
 mod findings;
-mod instance;
+pub(super) mod instance;
 pub(super) mod releases;
 pub(super) mod roster;
 pub(super) mod status;

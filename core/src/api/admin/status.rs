@@ -3,6 +3,7 @@
 use std::future::IntoFuture;
 use std::pin::Pin;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use futures::Stream;
 use futures::channel::oneshot;
@@ -11,7 +12,7 @@ use crate::api::Cluster;
 use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method, unexpected};
 use crate::codec::{Wire, decode};
 use crate::driver::{Command, Waiting};
-use crate::types::{ClusterId, Error, Health, Status, StoreId, Usage};
+use crate::types::{ClusterId, Error, Health, SeatState, Status, StoreId, Usage};
 use crate::wire::{Op, Outcome, Report};
 
 /// A request for the cluster's status. Created by [`Cluster::status`](crate::Cluster::status).
@@ -30,7 +31,13 @@ impl IntoFuture for StatusCall {
     type IntoFuture = BoxFuture<Status>;
     fn into_future(self) -> Self::IntoFuture {
         Box::pin(async move {
-            match self.caller.begin().run_boxed(Op::Status {}).await? {
+            let call = self.caller.begin();
+            if let Some(Outcome::Status { status }) = call.at_own_seat(Op::Status {}).await {
+                return Ok(status);
+            }
+            let is_instance = call.cluster.is_paired();
+            match call.run_boxed(Op::Status {}).await? {
+                Outcome::Status { status } if is_instance => Ok(without_own_seat(status)),
                 Outcome::Status { status } => Ok(status),
                 other => Err(unexpected(&other)),
             }
@@ -38,7 +45,23 @@ impl IntoFuture for StatusCall {
     }
 }
 
+/// Converts a seat's status for a node that has none.
+fn without_own_seat(mut status: Status) -> Status {
+    for seat in status.seats.iter_mut().filter(|seat| seat.state == SeatState::Own) {
+        seat.state = SeatState::Connected;
+    }
+    status
+}
+
 impl Cluster {
+    /// Like [`status`](Self::status), but no observer marks the seat that has answered as its own. This is not a stable
+    /// API.
+    #[doc(hidden)]
+    pub async fn own_status(&self, timeout: Duration) -> Result<Status, Error> {
+        let status = self.status().timeout(timeout).await?;
+        Ok(if self.shared.has_seat || self.is_paired() { status } else { without_own_seat(status) })
+    }
+
     /// Returns the cluster's ID, once this node knows it. Each bootstrap and each restore creates a new one.
     pub fn id(&self) -> Option<ClusterId> {
         self.shared.published.cluster_id()
@@ -85,9 +108,16 @@ impl Cluster {
 }
 
 impl Call {
-    /// Requests one seat's report.
+    /// Requests one seat's report. Those that accompany a status come from the same seat.
     pub(crate) async fn report<T: Wire>(&self, report: Report) -> Result<T, Error> {
-        let outcome = self.clone().run_boxed(Op::Report { report }).await?;
+        let is_about_node =
+            matches!(report, Report::Usage | Report::Findings | Report::Health { .. } | Report::Releases);
+        let op = Op::Report { report };
+        let own = if is_about_node { self.at_own_seat(op.clone()).await } else { None };
+        let outcome = match own {
+            Some(outcome) => outcome,
+            None => self.clone().run_boxed(op).await?,
+        };
         let Outcome::Value { entry, .. } = &outcome else { return Err(unexpected(&outcome)) };
         decode(entry.value.cbor()).map_err(|_| unexpected(&outcome))
     }

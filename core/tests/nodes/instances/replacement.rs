@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt};
+use paxoskv_core::SeatState;
 
 use super::deployment::{Deployment, LONG, addresses};
 
@@ -16,6 +17,25 @@ fn a_wiped_instance_gets_its_seat_back() {
     }
     assert_eq!(deployment.seated(), [1, 2, 3]);
     deployment.assert_nothing_lost();
+}
+
+#[test]
+fn a_status_describes_the_instance_that_was_asked() {
+    let mut deployment = Deployment::ready(4);
+    for restarted in [3, 1] {
+        deployment.kill(restarted);
+        deployment.start(restarted);
+        deployment.wait_until_ready();
+        for machine in 1..=4 {
+            let (client, seat) =
+                (deployment.running[&machine].client.clone(), deployment.state(machine).seat);
+            let status = deployment.world.run(client.status()).unwrap();
+            let own = status.seats.iter().find(|seat| seat.state == SeatState::Own);
+            assert_eq!((own.map(|own| own.seat), status.up()), (seat, 3), "instance {machine}");
+            let health = deployment.world.run(async move { client.health(false).await }).unwrap();
+            assert!(seat.is_none_or(|seat| seat == health.seat), "instance {machine}");
+        }
+    }
 }
 
 #[test]

@@ -46,14 +46,16 @@ impl Finding {
 pub(super) async fn check(State(served): State<Served>, rights: Rights) -> Result<Response, Problem> {
     rights.require(Need::Overview)?;
     let cluster = &served.cluster;
-    let status = cluster.status().timeout(TIMEOUT).await?;
+    let status = cluster.own_status(TIMEOUT).await?;
     let (usage, releases, health, limits) = futures::join!(
         timeout(TIMEOUT, cluster.usage()),
         cluster.releases().timeout(TIMEOUT).into_future(),
         timeout(TIMEOUT, cluster.health(false)),
         cluster.findings(TIMEOUT),
     );
-    let (releases, counters) = (releases.unwrap_or_default(), cluster.counters());
+    // An instance's links and lag are those of its node with the store.
+    let counters = cluster.own_seat().as_ref().unwrap_or(cluster).counters();
+    let releases = releases.unwrap_or_default();
     let health = health.ok().and_then(Result::ok);
 
     let mut findings = vec![of_seats(&status)];

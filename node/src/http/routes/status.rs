@@ -37,7 +37,7 @@ pub(super) async fn status(State(served): State<Served>, rights: Rights) -> Resu
 }
 
 pub(super) async fn current(served: &Served) -> Result<Status, Error> {
-    served.cluster.status().timeout(within(None)).await
+    served.cluster.own_status(within(None)).await
 }
 
 /// The liveness check. It fails only if the node needs a restart.

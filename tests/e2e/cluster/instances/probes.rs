@@ -20,6 +20,12 @@ fn client(address: String) -> impl FnMut(&str) -> Answer {
     }
 }
 
+/// The index of the seat that an instance marks as its own.
+fn own_seat(cluster: &Cluster, number: u8, route: &str) -> Option<usize> {
+    let report = at(cluster, number, &format!("GET /v1/{route}")).json();
+    report["seats"].as_array()?.iter().position(|seat| seat["state"] == "self")
+}
+
 /// An instance restarts its node with the store when it gains or loses a seat.
 #[test]
 fn a_change_of_seats_fails_no_liveness_check_or_scrape() {
@@ -42,6 +48,12 @@ fn a_change_of_seats_fails_no_liveness_check_or_scrape() {
             for _ in 0..3 {
                 let third = start(3);
                 wait_for_seats("3 of 3 seats");
+                for route in ["status", "check"] {
+                    until("each instance reports its own seat", || {
+                        let seats = [1, 2].map(|number| own_seat(&cluster, number, route));
+                        (seats[0]? != seats[1]?).then_some(())
+                    });
+                }
                 third.signal(Signal::SIGTERM);
                 assert_eq!(third.end().status, Some(0));
                 wait_for_seats("1 of 1 seats");
