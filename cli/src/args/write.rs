@@ -15,8 +15,7 @@ pub(crate) struct PutArgs {
     /// Key: JSON if it parses, otherwise a string
     #[arg(allow_negative_numbers = true)]
     pub(crate) key: String,
-    /// Value: JSON if it parses, otherwise a string; `-` reads standard input and `@FILE` a file, before --timeout
-    /// starts
+    /// Value: JSON if it parses, otherwise a string; `-` reads standard input, before --timeout starts
     #[arg(allow_negative_numbers = true)]
     pub(crate) value: String,
     #[command(flatten)]
@@ -42,8 +41,7 @@ pub(crate) struct SetArgs {
     /// Key: JSON if it parses, otherwise a string
     #[arg(allow_negative_numbers = true)]
     pub(crate) key: String,
-    /// Value: JSON if it parses, otherwise a string; `-` reads standard input and `@FILE` a file, before --timeout
-    /// starts
+    /// Value: JSON if it parses, otherwise a string; `-` reads standard input, before --timeout starts
     #[arg(allow_negative_numbers = true)]
     pub(crate) value: String,
     /// Expire the key unless it is set again with the same --ttl within this time; from 1s to 24h
@@ -71,8 +69,7 @@ pub(crate) struct SwapArgs {
     /// Key: JSON if it parses, otherwise a string
     #[arg(allow_negative_numbers = true)]
     pub(crate) key: String,
-    /// Value: JSON if it parses, otherwise a string; `-` reads standard input and `@FILE` a file, before --timeout
-    /// starts
+    /// Value: JSON if it parses, otherwise a string; `-` reads standard input, before --timeout starts
     #[arg(allow_negative_numbers = true)]
     pub(crate) value: String,
     /// Version to replace, as `get --show-version` prints it; required
@@ -149,7 +146,7 @@ pub(crate) struct FormArgs {
     /// Store the value as bytes, unchanged
     #[arg(long, env = "PAXOSKV_RAW", action = ArgAction::SetTrue)]
     pub(crate) raw: bool,
-    /// Accept an empty value from a file, standard input or a command
+    /// Accept an empty value from standard input or a command
     #[arg(long, env = "PAXOSKV_ALLOW_EMPTY", action = ArgAction::SetTrue)]
     pub(crate) allow_empty: bool,
 }

@@ -1,4 +1,4 @@
-//! Reads keys and values from the command line, standard input, a file or a command.
+//! Reads keys and values from the command line, standard input or a command.
 
 use std::io::Read;
 
@@ -6,12 +6,18 @@ use paxoskv::codec::Writer;
 use paxoskv::json;
 use paxoskv::{Error, Key, Value};
 
-use super::misread::{self, USE_QUOTES, USE_TEXT};
 use crate::args::FormArgs;
 use crate::failure::{Exit, Failure};
 
 /// The maximum bytes to read for a value, regardless of the cluster's limit.
 pub(super) const MAX_INPUT_LEN: u64 = 64 << 20;
+
+/// The source of the value `-`, in errors.
+const STDIN: &str = "standard input";
+
+/// How to choose the type of a value, and of an argument to which those options do not apply.
+const USE_OPTION: &str = "use --text for a string, or --strict-json for JSON";
+const USE_QUOTES: &str = "write a string as JSON, as in '\"1.10\"'";
 
 /// What `-` as a value stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +31,7 @@ pub(crate) enum Dash {
 /// How to interpret a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
-    /// JSON if it parses, otherwise a string without its trailing newline. Invalid UTF-8 becomes a byte string.
+    /// JSON if it parses, otherwise a string without its trailing newline. Doubtful input is refused.
     Auto,
     /// JSON, or an error.
     Json,
@@ -50,43 +56,44 @@ pub(super) fn key(text: &str) -> Result<Key, Error> {
     Key::from_cbor(&argument("the key", text)?)
 }
 
-/// Encodes an argument to which `--text` does not apply. `name` identifies it in warnings.
+/// Encodes an argument to which `--text` does not apply. `name` identifies it in errors.
 pub(super) fn argument(name: &str, text: &str) -> Result<Vec<u8>, Error> {
-    json::from_argument(text).inspect(|_| misread::check(name, text.as_bytes(), USE_QUOTES))
+    untyped(name, text, USE_QUOTES)
 }
 
-/// Reads a file or standard input on a blocking thread, so that the command can be cancelled meanwhile.
+fn untyped(name: &str, text: &str, advice: &str) -> Result<Vec<u8>, Error> {
+    json::from_untyped(text, advice).map_err(|error| Error::invalid(format!("{name}: {error}")))
+}
+
+/// Encodes a value argument. `-` reads standard input on a blocking thread, so that the command can be cancelled.
 pub(crate) async fn read(text: &str, args: &FormArgs, dash: Dash) -> Result<Value, Failure> {
-    let (text, form, allow_empty) = (text.to_owned(), args.form(), args.allow_empty);
-    let may_block = text == "-" || text.starts_with('@');
-    let read = move || Ok(Value::from_cbor(read_value(&text, dash, form, allow_empty)?)?);
-    if !may_block {
-        return read();
+    let (form, allow_empty) = (args.form(), args.allow_empty);
+    if text != "-" {
+        return Ok(Value::from_cbor(encode_value(text, form)?)?);
     }
-    let reading = tokio::task::spawn_blocking(read);
+    if dash == Dash::Commands {
+        let message =
+            "cannot read `-`: the shell uses standard input for commands; use '\"-\"' for a literal dash";
+        return Err(Failure::new(Exit::Usage, message));
+    }
+    let reading = tokio::task::spawn_blocking(move || -> Result<Value, Failure> {
+        let bytes = read_all(STDIN, std::io::stdin().lock())?;
+        Ok(Value::from_cbor(encode_input(STDIN, &bytes, form, allow_empty)?)?)
+    });
     reading.await.unwrap_or_else(|e| Err(Failure::error(format!("cannot read the value: {e}"))))
 }
 
-/// Encodes a value argument as CBOR. `-` reads standard input, and `@FILE` reads a file.
-fn read_value(text: &str, dash: Dash, form: Form, allow_empty: bool) -> Result<Vec<u8>, Failure> {
-    let (name, bytes) = match text.strip_prefix('@') {
-        Some(file) => (file, read_all(file, || std::fs::File::open(file))?),
-        None if text == "-" && dash == Dash::Commands => {
-            return Err(Failure::new(
-                Exit::Usage,
-                "cannot read `-`: the shell uses standard input for commands; use @FILE, or '\"-\"' for a literal dash",
-            ));
-        }
-        None if text == "-" => {
-            let name = "standard input";
-            (name, read_all(name, || Ok(std::io::stdin().lock()))?)
-        }
-        None => return encode_argument("the value", text, form),
-    };
-    encode_input(name, &bytes, form, allow_empty)
+/// Other programs read a file for `@NAME`, and storing that name in place of the content would go unnoticed.
+fn encode_value(text: &str, form: Form) -> Result<Vec<u8>, Failure> {
+    if text.starts_with('@') && form != Form::Text {
+        let message =
+            "the value starts with @: use --text for a string, or `- < FILE` for the content of a file";
+        return Err(Failure::new(Exit::Usage, message));
+    }
+    encode_argument("the value", text, form)
 }
 
-/// Like `encode_bytes`, but warns, and rejects empty input, which usually means that its producer failed.
+/// Like `encode_bytes`, but rejects empty input, which usually means that its producer failed.
 pub(super) fn encode_input(
     name: &str,
     bytes: &[u8],
@@ -98,23 +105,13 @@ pub(super) fn encode_input(
         let message = format!("{name} is empty; check that its producer succeeded, or add --allow-empty");
         return Err(Failure::new(Exit::Usage, message));
     }
-    encode_bytes(name, bytes, form).inspect(|_| check(name, bytes, form))
+    encode_bytes(name, bytes, form)
 }
 
+/// Encodes `text` as CBOR. `name` identifies its source in errors.
 pub(super) fn encode_argument(name: &str, text: &str, form: Form) -> Result<Vec<u8>, Failure> {
-    encode_text(text, form).inspect(|_| check(name, text.as_bytes(), form))
-}
-
-fn check(name: &str, input: &[u8], form: Form) {
-    if matches!(form, Form::Auto | Form::Json) {
-        misread::check(name, input, USE_TEXT);
-    }
-}
-
-fn encode_text(text: &str, form: Form) -> Result<Vec<u8>, Failure> {
     Ok(match form {
-        Form::Auto => json::from_argument(text)
-            .map_err(|error| Failure { message: format!("{error}, or {USE_TEXT}"), ..error.into() })?,
+        Form::Auto => untyped(name, text, USE_OPTION)?,
         Form::Json => json::from_text(text)?,
         Form::Text => {
             let mut w = Writer::new();
@@ -125,18 +122,19 @@ fn encode_text(text: &str, form: Form) -> Result<Vec<u8>, Failure> {
     })
 }
 
-/// Encodes `bytes` as CBOR, without warnings. `name` identifies their source in errors.
+/// Like `encode_argument`, for input that may not be UTF-8.
 pub(super) fn encode_bytes(name: &str, bytes: &[u8], form: Form) -> Result<Vec<u8>, Failure> {
-    let read = if form == Form::Auto { without_newline(bytes) } else { bytes };
-    match (form, str::from_utf8(read)) {
-        (Form::Bytes, _) | (Form::Auto, Err(_)) => Ok(json::byte_string(bytes)),
-        (_, Ok(text)) => encode_text(text, form),
-        (_, Err(error)) => {
-            let message =
-                format!("{name} is not valid UTF-8: {error}; save it as UTF-8, or use --raw to store bytes");
-            Err(Failure::new(Exit::Usage, message))
-        }
-    }
+    let text = match form {
+        Form::Bytes => return Ok(json::byte_string(bytes)),
+        Form::Auto => str::from_utf8(without_newline(bytes)),
+        Form::Json | Form::Text => str::from_utf8(bytes),
+    };
+    let text = text.map_err(|error| {
+        let message =
+            format!("{name} is not valid UTF-8: {error}; save it as UTF-8, or use --raw to store bytes");
+        Failure::new(Exit::Usage, message)
+    })?;
+    encode_argument(name, text, form)
 }
 
 fn without_newline(bytes: &[u8]) -> &[u8] {
@@ -144,10 +142,11 @@ fn without_newline(bytes: &[u8]) -> &[u8] {
     line.unwrap_or(bytes)
 }
 
-fn read_all<R: Read>(name: &str, open: impl FnOnce() -> std::io::Result<R>) -> Result<Vec<u8>, Failure> {
+fn read_all(name: &str, input: impl Read) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
-    open()
-        .and_then(|input| input.take(MAX_INPUT_LEN + 1).read_to_end(&mut bytes))
+    input
+        .take(MAX_INPUT_LEN + 1)
+        .read_to_end(&mut bytes)
         .map_err(|e| Failure::error(format!("cannot read the value from {name}: {e}")))?;
     within_limit(name, bytes)
 }
@@ -174,13 +173,12 @@ mod tests {
     }
 
     #[test]
-    fn detects_json_text_and_bytes() {
+    fn detects_json_and_text() {
         for (bytes, expected) in [
             (&b"{\"a\":1}\n"[..], &b"\xa1\x61a\x01"[..]),
             (b"\xef\xbb\xbf{\"a\":1}\r\n", b"\xa1\x61a\x01"),
             (b"me\n", b"\x62me"),
             (b"two\nlines\r\n", b"\x69two\nlines"),
-            (b"\xff\xfe\n", b"\x43\xff\xfe\n"),
             (b"", b"\x60"),
         ] {
             assert_eq!(read(bytes, Form::Auto).expect("a value"), expected);
@@ -193,38 +191,34 @@ mod tests {
         assert_eq!(read(b"7\n", Form::Text).expect("text"), b"\x627\n");
         assert_eq!(read(b"7\n", Form::Bytes).expect("bytes"), b"\x427\n");
         assert!(read(b"me", Form::Json).expect_err("invalid JSON").message.contains("invalid JSON"));
-        for form in [Form::Json, Form::Text] {
+        for form in [Form::Auto, Form::Json, Form::Text] {
             assert!(read(b"\xff", form).expect_err("invalid UTF-8").message.contains("--raw"));
         }
-        assert_eq!(read_value("7", Dash::Commands, Form::Text, false).expect("text"), b"\x617");
-        assert_eq!(read_value("7", Dash::Commands, Form::Bytes, false).expect("bytes"), b"\x417");
+        assert_eq!(encode_value("7", Form::Text).expect("text"), b"\x617");
+        assert_eq!(encode_value("7", Form::Bytes).expect("bytes"), b"\x417");
     }
 
     #[test]
     fn empty_input_requires_allow_empty() {
-        let file = tempfile::NamedTempFile::new().expect("a file");
-        let name = format!("@{}", file.path().display());
-        for (contents, form) in [("", Form::Auto), ("\n", Form::Auto), ("", Form::Text), ("", Form::Bytes)] {
-            std::fs::write(file.path(), contents).expect("written");
-            let refused = read_value(&name, Dash::StandardInput, form, false).expect_err("empty");
+        for (input, form) in [("", Form::Auto), ("\n", Form::Auto), ("", Form::Text), ("", Form::Bytes)] {
+            let refused = encode_input("test", input.as_bytes(), form, false).expect_err("empty");
             assert!(refused.exit == Exit::Usage && refused.message.contains("--allow-empty"), "{refused:?}");
-            read_value(&name, Dash::StandardInput, form, true).expect("allowed");
+            encode_input("test", input.as_bytes(), form, true).expect("allowed");
         }
         // An empty argument is always accepted.
-        assert_eq!(read_value("", Dash::StandardInput, Form::Auto, false).expect("a string"), b"\x60");
+        assert_eq!(encode_value("", Form::Auto).expect("a string"), b"\x60");
     }
 
     #[test]
-    fn error_names_missing_file() {
-        let failure = read_value("@/no/such/file", Dash::StandardInput, Form::Auto, false);
-        let failure = failure.expect_err("no file");
-        assert!(failure.message.contains("/no/such/file"), "{}", failure.message);
-        assert_eq!(failure.exit, Exit::Error);
+    fn a_leading_at_sign_needs_text() {
+        assert_eq!(encode_value("@home", Form::Text).expect("text"), b"\x65@home");
+        for form in [Form::Auto, Form::Json, Form::Bytes] {
+            assert_eq!(encode_value("@home", form).expect_err("doubtful").exit, Exit::Usage);
+        }
     }
 
     #[test]
-    fn rejects_dash_in_the_shell() {
-        let failure = read_value("-", Dash::Commands, Form::Auto, false).expect_err("a script");
-        assert_eq!(failure.exit, Exit::Usage);
+    fn stops_reading_endless_input() {
+        assert_eq!(read_all("test", std::io::repeat(b'[')).expect_err("too large").code, "TooLarge");
     }
 }

@@ -10,7 +10,6 @@ use super::value::{argument, key};
 use crate::args::{CallArgs, Condition, EraseArgs, LeaseArgs, PutArgs, SetArgs, SwapArgs};
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Style};
-use crate::system::warnings;
 
 pub(super) async fn put(
     cluster: &Cluster,
@@ -72,6 +71,7 @@ pub(super) async fn with_leases(
 fn lease_failure(error: Error, key: &str, leases: &LeaseArgs) -> Failure {
     let why = match &leases.bound_to {
         _ if error != Error::LeaseEnded => return error.into(),
+        _ if leases.until.is_some_and(|until| until.is_zero()) => "--until must be above 0".into(),
         None => "its session has ended; use a new one".into(),
         Some(parent) if leases.bound_to_session.is_none() && !leases.ephemeral => {
             format!("{parent}, the key that it is bound to, is vacant; put that key first")
@@ -131,7 +131,6 @@ pub(super) async fn erase(
     // Validate the arguments first, so that a later `InvalidArgument` means that the entry cannot be erased.
     let key = key(name)?;
     Bucket::new(&args.bucket)?;
-    let cluster = cluster.warn_with(|text| warnings::warn(text.into()));
     let erase = timed!(cluster.erase(key.clone()), deadline).bucket(&args.bucket);
     let erase = match args.if_version {
         None => erase,

@@ -26,15 +26,20 @@ pub mod objects;
 pub mod ordered;
 mod read;
 mod stream;
+mod untyped;
 
 use std::borrow::Cow;
 
-use paxoskv_core::codec::{Head, Hex, MAX_DEPTH, Reader, Writer};
+use paxoskv_core::codec::{Escaped, Head, Hex, MAX_DEPTH, Reader, Writer};
 use paxoskv_core::{Error, Malformed, Value};
 use serde_json::Number;
 
 use ordered::{Json, Map};
 use read::{may_be_json, read};
+#[doc(hidden)]
+pub use untyped::from_untyped;
+#[cfg(feature = "_http")]
+pub(crate) use untyped::from_url;
 
 /// The member name of the escape for CBOR that JSON cannot represent.
 const MARK: &str = "$cbor";
@@ -60,9 +65,7 @@ pub fn from_argument(text: &str) -> Result<Vec<u8>, Error> {
     {
         return Ok(cbor);
     }
-    let mut w = Writer::new();
-    w.text(text);
-    Ok(w.finish())
+    Ok(text_string(text))
 }
 
 /// Converts JSON text to CBOR.
@@ -71,12 +74,6 @@ pub fn from_argument(text: &str) -> Result<Vec<u8>, Error> {
 /// Returns [`Error::InvalidArgument`] if the text is not valid JSON, and in the same cases as [`from_argument`].
 pub fn from_text(text: &str) -> Result<Vec<u8>, Error> {
     convert(text)?.map_err(|error| Error::invalid(format!("invalid JSON: {error}")))
-}
-
-/// Returns why text is not JSON. For the binary; not a stable API.
-#[doc(hidden)]
-pub fn syntax_error(text: &str) -> Option<serde_json::Error> {
-    stream::convert(text).ok()?.err()
 }
 
 /// The inner error means that the text is not JSON, and the outer error that it cannot be stored exactly.
@@ -88,22 +85,6 @@ fn convert(text: &str) -> Result<Result<Vec<u8>, serde_json::Error>, Error> {
         Ok(json) => json.to_cbor().map(Ok),
         Err(error) => Ok(Err(error)),
     }
-}
-
-/// Lists the numbers in JSON text that do not print back as typed, each with its printed form.
-///
-/// Such a number is often a version or a hash that was meant as a string. Text that is not JSON has no numbers.
-///
-/// ```
-/// let numbers: Vec<_> = paxoskv::json::rewritten_numbers(r#"[1.5, 1.10, "2.0"]"#).collect();
-/// assert_eq!(numbers, [("1.10", "1.1".to_owned())]);
-/// ```
-pub fn rewritten_numbers(text: &str) -> impl Iterator<Item = (&str, String)> {
-    let json = if may_be_json(text) && matches!(convert(text), Ok(Ok(_))) { text } else { "" };
-    read::numbers(json).filter_map(|typed| {
-        let printed = display(&from_text(typed).ok()?);
-        (printed != typed).then_some((typed, printed))
-    })
 }
 
 /// Converts a JSON value to CBOR.
@@ -149,21 +130,18 @@ pub fn display(bytes: &[u8]) -> String {
 
 /// Formats a key on one line, in a form that [`from_argument`] accepts.
 ///
-/// A string is quoted if it is empty, would parse as JSON, or contains control characters. Control characters are
-/// escaped, so that a key cannot send commands to a terminal.
+/// A string is quoted if it is empty, resembles JSON, or contains control characters. Control characters are escaped,
+/// so that a key cannot send commands to a terminal.
 pub fn display_key(bytes: &[u8]) -> String {
-    let json = Json::from_cbor(bytes);
-    match json {
-        Json::String(text)
-            if !text.is_empty() && !text.contains(char::is_control) && matches!(read(&text), Ok(Err(_))) =>
-        {
-            text
-        }
-        other => {
-            // Any remaining control characters are inside strings.
-            let escaped = |c: char| if c.is_control() { format!("\\u{:04x}", c as u32) } else { c.into() };
-            other.to_string().chars().map(escaped).collect()
-        }
+    let is_plain = |text: &str| {
+        !text.is_empty()
+            && !text.contains(char::is_control)
+            && from_untyped(text, "") == Ok(text_string(text))
+    };
+    match Json::from_cbor(bytes) {
+        Json::String(text) if is_plain(&text) => text,
+        // Any remaining control characters are inside strings.
+        other => Escaped(&other.to_string()).to_string(),
     }
 }
 
@@ -181,6 +159,12 @@ pub fn content(bytes: &[u8]) -> Option<Vec<u8>> {
 pub fn byte_string(bytes: &[u8]) -> Vec<u8> {
     let mut w = Writer::new();
     w.bytes(bytes);
+    w.finish()
+}
+
+fn text_string(text: &str) -> Vec<u8> {
+    let mut w = Writer::new();
+    w.text(text);
     w.finish()
 }
 
@@ -376,6 +360,7 @@ mod tests {
             ("\"100000000000000000001\"", "\"100000000000000000001\""),
             ("\"\"", "\"\""),
             ("\"true\"", "\"true\""),
+            ("\"[draft]\"", "\"[draft]\""),
             (r#""a\nb""#, r#""a\nb""#),
             (r#""\u001b[2J""#, r#""\u001b[2J""#),
             (r#"["\u009b2J",7]"#, r#"["\u009b2J",7]"#),

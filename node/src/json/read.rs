@@ -12,7 +12,7 @@ use serde_json::Number;
 use super::ordered::{Json, Map};
 
 /// Some programs start files with this. It is ignored.
-const BYTE_ORDER_MARK: char = '\u{feff}';
+pub(super) const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// The number of significant digits that identifies any `f64`.
 const FLOAT_DIGITS: usize = 17;
@@ -41,7 +41,7 @@ pub(super) fn read_with<T>(
     match parse(text) {
         Ok(json) if text.starts_with('"') => Ok(Ok(json)),
         Ok(json) => match numbers(text).find(|number| !keeps_its_value(number)) {
-            Some(number) => refused(format!("{number} does not fit in 64 bits")),
+            Some(number) => refused(format!("{number:.40} does not fit in 64 bits")),
             None => Ok(Ok(json)),
         },
         Err(error) if serde_json::from_str::<IgnoredAny>(text).is_ok() => {
@@ -107,7 +107,7 @@ impl<'de> Visitor<'de> for ExactVisitor {
 }
 
 /// The numbers in valid JSON, as they are written.
-pub(super) fn numbers(json: &str) -> impl Iterator<Item = &str> {
+fn numbers(json: &str) -> impl Iterator<Item = &str> {
     std::iter::successors(next_number(json), |(_, rest)| next_number(rest)).map(|(number, _)| number)
 }
 

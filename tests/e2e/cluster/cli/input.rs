@@ -19,64 +19,35 @@ fn unmarked_utf16(line: &str) -> (&'static str, Vec<u8>) {
 }
 
 #[test]
-fn warns_about_numbers_that_do_not_print_back() {
+fn refuses_input_whose_type_is_doubtful() {
     let desk = Desk::new();
-    desk.save("version", "1.10\n");
-    for line in [
-        "put v 1.10",
-        "put f @version",
-        r#"put n {"a":["2.0",1.10]} --strict-json"#,
-        "set m 1.10",
-        "swap m 1.10 --if-version 0.0",
-        "update m -- echo 1.10",
-        "update u --default 1.10 -- cat",
-    ] {
-        desk.warns(line, "1.10 is read as the number 1.1; to keep it as typed, use --text");
+    desk.run("set m 1.1").done();
+    let piped = |line: &str, input| desk.run_bare(&format!("PAXOSKV_SECRET_FILE=secret {line}"), input);
+    for (text, words) in [("1.10", "1.10 would become the number 1.1"), (r#"{"a":1,}"#, "trailing comma")] {
+        let values =
+            ["set m _", "swap m _ --if-version 0.0", "update m -- echo _", "update u --default _ -- cat"];
+        let others = ["set _ x", "get none --default _", "put c x --bound-to _", "erase _"];
+        for (lines, advice) in [(values, "--text"), (others, "write a string as JSON")] {
+            for line in lines {
+                let refused = desk.run(&line.replace('_', text));
+                assert!(refused.failed(2).contains(words), "{line}: {refused:?}");
+                assert_reports(&refused, advice);
+            }
+        }
+        assert!(piped("set m -", text).failed(2).contains(words));
     }
-    for line in ["set 1.10 x", "get 1.10", "get none --default 1.10", "put c x --bound-to 1.10", "erase 1.10"]
-    {
-        desk.warns(line, "1.10 is read as the number 1.1; to keep it as typed, write it as");
-    }
-    assert_eq!(desk.warns("put sha 12345e6", "--text").line(), "12345000000");
-    desk.warns("set m [-0,1.0,1E2]", "-0 is read as the number 0 (and 2 more");
-    assert!(desk.run("put sha 123e456").failed(2).contains("--text"));
-    assert_reports(&desk.shell("", "put v 1.10"), "--text");
-    for line in ["set m [1.5,-7,0]", "set m 1.10.0", "set m 007", "set m 1.10 --text", "update m -- cat"] {
-        desk.run(line).done();
-    }
-    assert_eq!(desk.run("get m").done().line(), "1.10");
-}
-
-#[test]
-fn reports_the_position_of_invalid_json() {
-    let desk = Desk::new();
-    for (name, text, words) in [
-        ("f.json", &b"{\n  \"a\": 1,\n}\n"[..], "trailing comma at line 3 column 1"),
-        ("f.json", b"a: 1", "line 1 column 1"),
-        ("f", b"{\n  // why\n  \"a\": 1\n}", "line 2 column 3"),
-        ("f", b"/* why */\n[1]", "line 1 column 1"),
-        ("f", b"[1] // why", "line 1 column 5"),
-        ("f", b"{\n\"a\": \"\xe4\"}", "invalid UTF-8 at line 2 column 7"),
-    ] {
-        desk.save(name, text);
-        desk.warns(&format!("set k @{name}"), words);
-        desk.run(&format!("set k @{name} --raw")).done();
-    }
+    assert!(piped("set m -", "\u{feff}hello\r\n").failed(2).contains("BOM"));
+    assert_eq!(desk.run("get m --show-version").done().line(), "0.0 1.1");
     // A shell removes these quotes.
     assert_reports(&desk.shell("", r#"put k {"a":1}"#), "line 1 column 2");
-    for text in [&b"[::1]:80"[..], b"{user}:7", b"[section]\na = 1\n", b"# Title", b"\x89PNG\0"] {
-        desk.save("f", text);
-        desk.run("set k @f").done();
-    }
-}
 
-#[test]
-fn warns_about_the_encoding_of_a_value() {
-    let desk = Desk::new();
-    for (name, bytes) in encodings("hello").into_iter().chain([unmarked_utf16("hello")]) {
-        desk.save("f", bytes);
-        desk.warns("set k @f", name);
+    desk.save("home", "private notes");
+    assert!(desk.run("set m @home").failed(2).contains("--text"));
+    for (value, stored) in [("@home --text", "@home"), ("1.10 --strict-json", "1.1"), ("1.10 --text", "1.10")]
+    {
+        assert_eq!(desk.run(&format!("set m {value}")).done().line(), stored);
     }
+    assert_eq!(desk.run("update m -- cat").done().line(), "1.10");
 }
 
 #[test]

@@ -7,6 +7,9 @@ use serde_json::json;
 const TABLE: &str = include_str!("../../../../core/tests/keys.tsv");
 const WARNING: &str = "ambiguous key";
 
+/// These do not print back as typed, so they are refused, and only their encoding names the key.
+const RESPELLED: [&str; 4] = ["1.0", "-0", "1e18", "1e20"];
+
 struct Row {
     name: &'static str,
     json: &'static str,
@@ -33,7 +36,12 @@ fn path(key: &str, bucket: usize) -> String {
 fn the_cli_encodes_and_warns_as_the_table_says() {
     let cluster = Cluster::up(&[]);
     for (n, Row { name, json, encoded, warns }) in rows().enumerate() {
-        let put = run(&["put", "--at", &cluster.address(1), "--bucket", &n.to_string(), "--", json, "1"]);
+        let put =
+            |key| run(&["put", "--at", &cluster.address(1), "--bucket", &n.to_string(), "--", key, "1"]);
+        if RESPELLED.contains(&json) {
+            assert!(put(json).failed(2).contains("would become the number"), "{name}");
+        }
+        let put = put(if RESPELLED.contains(&json) { encoded.as_str() } else { json });
         assert_eq!(put.status, Some(0), "{name}: {put:?}");
         assert_eq!(put.err.iter().any(|line| line.contains(WARNING)), warns, "{name}: {put:?}");
         let found = ask(&cluster.address(1), &format!("GET {}", path(&encoded, n)), &[], b"");
@@ -49,7 +57,12 @@ fn http_encodes_as_the_table_says_and_the_node_logs_a_warning() {
         let address = cluster.address(if warns { 1 } else { 2 });
         let headers = [("content-type", "application/json")];
         let put = |key| ask(&address, &format!("PUT {}", path(key, n)), &headers, b"1").is(200).json();
-        assert_eq!((&put(json)["won"], &put(&encoded)["won"]), (&json!(true), &json!(false)), "{name}");
+        if RESPELLED.contains(&json) {
+            ask(&address, &format!("PUT {}", path(json, n)), &headers, b"1").is(400);
+        } else {
+            assert_eq!(put(json)["won"], true, "{name}");
+        }
+        assert_eq!(put(&encoded)["won"], RESPELLED.contains(&json), "{name}");
     }
     for kind in ["an integer of magnitude", "a whole float", "a JavaScript Set"] {
         assert!(cluster.node(1).logs(kind).contains(WARNING));

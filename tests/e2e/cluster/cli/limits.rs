@@ -22,12 +22,7 @@ fn a_value_may_be_as_long_as_the_limit_and_no_longer() {
     assert!(over.out.is_empty());
     put("far over", "v".repeat(20 << 20).as_bytes()).failed(2);
 
-    let file = cluster.folder().join("value");
-    std::fs::write(&file, &longest).expect("written");
-    assert_eq!(cluster.json(2, &["put", "from a file", &format!("@{}", file.display())])["won"], true);
-    assert_eq!(cluster.run(3, &["get", "from a file"]).done().line().len(), VALUE);
-
-    assert_eq!(cluster.run(1, &["keys"]).done().text(), "longest\nfrom a file\n");
+    assert_eq!(cluster.run(1, &["keys"]).done().text(), "longest\n");
     cluster.unharmed();
 }
 

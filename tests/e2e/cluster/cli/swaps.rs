@@ -145,11 +145,10 @@ fn a_failed_update_changes_nothing() {
 #[test]
 fn an_update_that_echoes_its_input_keeps_the_value() {
     let cluster = Cluster::up(&[]);
-    let file = cluster.folder().join("large");
-    std::fs::write(&file, "x".repeat(300_000)).unwrap();
-    let (large, bytes) = (format!("@{}", file.display()), r#"{"$cbor":"42ff0a"}"#);
+    let (large, bytes) = ("x".repeat(300_000), r#"{"$cbor":"42ff0a"}"#);
     for (value, options) in [
         (r#""7""#, "k"),
+        (r#""[draft]""#, "k"),
         ("", "k"),
         ("two\nlines\r", "k"),
         (r#"{"a":[1,null]}"#, "k"),
@@ -159,7 +158,10 @@ fn an_update_that_echoes_its_input_keeps_the_value() {
         ("word\n", "k --text"),
         (&large, "k"),
     ] {
-        let before = cluster.json(1, &["set", "k", value]);
+        // An argument cannot be that large.
+        let (argument, input) = if value == large { ("-", value) } else { (value, "") };
+        let set = ["set", "k", argument, "--json", "--at", &cluster.address(1)];
+        let before = Process::start(&set, input.as_bytes()).end().done().json();
         let after = update(&cluster, 2, &format!("{options} --json"), "cat").end().done().json();
         assert_eq!(after["value"], before["value"], "{options}");
     }

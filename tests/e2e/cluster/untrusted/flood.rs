@@ -14,7 +14,7 @@ use libp2p::{identity::Keypair, noise, quic, tcp, yamux};
 use paxoskv_core::transport::{Event, LinkId};
 use paxoskv_core::wire::{Message, Op, write_frame};
 use paxoskv_core::{Bucket, Key, KeyId, NodeId, Transport};
-use paxoskv_harness::processes::{Cluster, write_secret};
+use paxoskv_harness::processes::{Cluster, Process, write_secret};
 use paxoskv_support::messages::greeting;
 use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport, LinkSettings};
 use paxoskv_transport_ws::{WsConfig, WsTransport};
@@ -142,9 +142,7 @@ async fn asked<T: Transport>(at: impl Fn(&Cluster) -> String, peer: impl AsyncFn
         cluster.start_by(&node);
     }
     cluster.complete();
-    let long = cluster.folder().join("long");
-    std::fs::write(&long, "x".repeat(1_000_000)).unwrap();
-    cluster.run(1, &["put", "long", &format!("@{}", long.display())]).done();
+    Process::start(&["put", "long", "-", "--at", &cluster.address(1)], &vec![b'x'; 1_000_000]).end().done();
     let before = cluster.node(1).memory("VmHWM");
     let mut peers = Vec::new();
     for n in 0..DEAF {
