@@ -1,7 +1,6 @@
 """Sorts responses into results, errors, and reasons to try another node."""
 
 import json
-import logging
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -9,8 +8,6 @@ from http import HTTPStatus
 from typing import Any
 
 import urllib3
-
-LOG = logging.getLogger(__name__)
 
 Json = dict[str, Any]
 
@@ -56,8 +53,6 @@ class Response:
 
 
 def parse(answer: urllib3.BaseHTTPResponse, sent: float) -> Response:
-    for warning in answer.headers.getlist("Paxoskv-Warning"):
-        LOG.warning("PaxosKV: %s", warning)
     if answer.headers.get("Content-Type") == EVENTS:
         # A request that has waited ends with one event, which is its result or its problem.
         body = _object(answer.data.partition(b"data:")[2], answer.status)

@@ -11,8 +11,9 @@ from schemathesis.openapi.checks import RejectedPositiveData
 
 
 def parameters_of(request):
-    """The query parameters and headers as they were sent, which includes those that the configuration overrides."""
-    return {**dict(parse_qsl(urlsplit(request.url).query, keep_blank_values=True)), **request.headers}
+    """The query parameters, headers and path as sent, which includes what the configuration overrides."""
+    url = urlsplit(request.url)
+    return {**dict(parse_qsl(url.query, keep_blank_values=True)), **request.headers, "path": unquote(url.path)}
 
 
 def conflicts_of(case, request):
@@ -39,15 +40,26 @@ def fits_64_bits(number):
         return False
 
 
-def has_oversized_number(case, request):
+def prints_differently(key):
+    number = key.strip()
+    if numbers_in(key) != [number]:
+        return False
+    if number.lstrip("-").isdigit():
+        return number == "-0"
+    return number != repr(float(number)) or number.endswith(".0")
+
+
+def has_refused_number(case, request):
     """A schema cannot look into a key's JSON, nor tell the float 1e30 from the integer with that value."""
     parameters = parameters_of(request)
-    texts = [parameters[name] for name in ("after", "bound_to") if name in parameters]
+    keys = [parameters["bound_to"]] if "bound_to" in parameters else []
     if case.path.endswith("{key}"):
-        texts.append(unquote(urlsplit(request.url).path.removeprefix(case.path.removesuffix("{key}"))))
+        keys.append(parameters["path"].removeprefix(case.path.removesuffix("{key}")))
+    texts = [*keys, parameters.get("after", "")]
     if request.body and case.media_type == "application/json":
         texts.append(request.body)
-    return not all(fits_64_bits(number) for text in texts for number in numbers_in(text))
+    is_oversized = not all(fits_64_bits(number) for text in texts for number in numbers_in(text))
+    return is_oversized or any(prints_differently(key) for key in keys)
 
 
 def numbers_in(text):
@@ -72,7 +84,7 @@ def is_expected(failure, case, response):
         # Whether a precondition holds depends on the store.
         return "412" in case.operation.definition.raw["responses"] and given & {"If-Match", "If-None-Match"}
     is_invalid = status == 400 and response.json()["code"] == "InvalidArgument"
-    return is_invalid and (conflicts_of(case, request) or has_oversized_number(case, request))
+    return is_invalid and (conflicts_of(case, request) or has_refused_number(case, request))
 
 
 @schemathesis.hook

@@ -23,7 +23,7 @@ T = TypeVar("T")
 DEFAULTS = {"timeout": 30, "request_timeout": 10, "protocol": None, "ca_file": None, "pass_file": None}
 # The base class reads these.
 INHERITED = {"executor"}
-# The range of a session's TTL over HTTP, in seconds.
+# The range of both timeouts, in seconds.
 SHORTEST, LONGEST = 1, 3600
 
 

@@ -10,13 +10,12 @@ use axum::http::HeaderMap;
 use axum::http::request::Parts;
 use headers::authorization::Bearer;
 use headers::{Authorization, HeaderMapExt};
-use paxoskv_core::codec::Reader;
+use paxoskv_core::codec::{Quoted, Reader};
 use paxoskv_core::{Bucket, Key};
 use paxoskv_links::Secret;
 
-use super::body;
-use super::headers::warning::warn;
 use super::problem::Problem;
+use crate::json;
 use crate::pass::{Action, BadPass, MetricsPass, Pass};
 
 /// Verifies passes against the cluster secret, if there is one.
@@ -41,12 +40,7 @@ impl Access {
 
     /// Verifies a pass.
     pub(super) fn rights(&self, token: Option<&str>) -> Result<Rights, Problem> {
-        let Some(secret) = &self.0 else {
-            if token.is_some() {
-                warn("authorization", "this cluster has no secret, so the pass restricts nothing");
-            }
-            return Ok(Rights(Pass::full()));
-        };
+        let Some(secret) = &self.0 else { return Ok(Rights(Pass::full())) };
         let token = token.ok_or_else(Problem::no_pass)?;
         match verify(Pass::verify, token, secret) {
             Err(BadPass::Forged) => {
@@ -102,7 +96,8 @@ impl Rights {
         let unless = |is_permitted: bool, why: &str| (!is_permitted).then(|| why.to_owned());
         let named = |action, bucket: &str, name: &str| {
             let what = if action == Action::Write { "writing" } else { "reading" };
-            (!pass.permits(action, bucket, name)).then(|| format!("the pass does not permit {what} {name:?}"))
+            (!pass.permits(action, bucket, name))
+                .then(|| format!("the pass does not permit {what} {}", Quoted(name)))
         };
         let refusal = match need {
             Need::Overview => {
@@ -131,7 +126,7 @@ impl Rights {
     /// Parses a key and checks that the request may perform `action` on it.
     pub(super) fn key(&self, action: Action, bucket: &str, typed: &str) -> Result<Key, Problem> {
         Bucket::new(bucket)?;
-        let key = Key::from_cbor(&body::json_or_text("key", typed)?)?;
+        let key = Key::from_cbor(&json::from_url(typed)?)?;
         self.require(Need::Key { action, bucket, key: &key })?;
         Ok(key)
     }

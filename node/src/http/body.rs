@@ -8,11 +8,10 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use mediatype::{MediaType, ReadParams, names};
 use paxoskv_core::{Found, Value};
-use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::de::DeserializeOwned;
 
 use super::headers::accept;
 use super::headers::condition::tagged;
-use super::headers::warning::warn;
 use super::limits::offload;
 use super::problem::Problem;
 use super::texts::{Format, Texts, exact};
@@ -34,6 +33,8 @@ const FORM: &str = "application/x-www-form-urlencoded";
 
 const NOT_BYTES: &str = "the value is neither bytes nor text: accept application/json or application/cbor";
 
+const USE_TYPE: &str = "set Content-Type to text/plain for a string, or to application/json for JSON";
+
 /// Parses the query string.
 pub(super) fn query<T: DeserializeOwned>(uri: &Uri) -> Result<T, Problem> {
     let read = Query::try_from_uri(uri);
@@ -42,7 +43,7 @@ pub(super) fn query<T: DeserializeOwned>(uri: &Uri) -> Result<T, Problem> {
 
 /// Reads the request body as a value, according to its `Content-Type`.
 pub(super) async fn value(headers: &HeaderMap, bytes: Bytes) -> Result<Value, Problem> {
-    let kind = content_type(headers);
+    let kind = content_type(headers, &bytes)?;
     offload::run(bytes.len(), move || parse(&kind, &bytes)).await
 }
 
@@ -56,66 +57,41 @@ fn parse(kind: &str, bytes: &[u8]) -> Result<Value, Problem> {
         BYTES => json::byte_string(bytes),
         TEXT => Json::from(text()?).to_cbor()?,
         // `curl -d` sends the form type by default. Other clients send no type.
-        "" | FORM if !bytes.is_empty() => untyped(text()?)?,
+        "" | FORM if !bytes.is_empty() => json::from_untyped(text()?, USE_TYPE)?,
         "" | FORM => {
             return Err(Problem::invalid("the request has no value: send one as its body"));
         }
         other => {
             let why = format!("unsupported content type {other}: use JSON, CBOR, text or an octet-stream");
-            return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "InvalidArgument", why));
+            return Err(unsupported(why));
         }
     };
     Ok(Value::from_cbor(cbor)?)
 }
 
 /// The request's media type in lower case, without parameters. Empty if there is none.
-fn content_type(headers: &HeaderMap) -> Cow<'static, str> {
-    let Some(line) = headers.get(header::CONTENT_TYPE) else { return "".into() };
-    if let Some(plain) = [JSON, CBOR, BYTES, TEXT, FORM].into_iter().find(|plain| line == plain) {
-        return plain.into();
+fn content_type(headers: &HeaderMap, body: &[u8]) -> Result<Cow<'static, str>, Problem> {
+    let Some(line) = headers.get(header::CONTENT_TYPE) else { return Ok("".into()) };
+    if let Some(plain) = [JSON, CBOR, BYTES, TEXT, FORM, ""].into_iter().find(|plain| line == plain) {
+        return Ok(plain.into());
     }
-    let line = line.to_str().unwrap_or_default();
-    let Ok(kind) = MediaType::parse(line) else {
-        warn("content-type", "malformed, so only the part before any semicolon is used");
-        return line.split(';').next().unwrap_or_default().trim().to_ascii_lowercase().into();
+    let Some(kind) = line.to_str().ok().and_then(|line| MediaType::parse(line).ok()) else {
+        return Err(Problem::invalid("malformed Content-Type: expected a type such as application/json"));
     };
-    for (name, value) in kind.params() {
-        let is_utf8 =
-            ["utf-8", "us-ascii"].iter().any(|known| value.unquoted_str().eq_ignore_ascii_case(known));
-        if name != names::CHARSET || !is_utf8 {
-            warn(
-                "content-type",
-                format_args!("{name}={value} has no effect: only charset=utf-8 is supported"),
-            );
-        }
+    let essence = kind.essence().to_string().to_ascii_lowercase();
+    let charset = kind.get_param(names::CHARSET).map(|name| name.unquoted_str().to_ascii_lowercase());
+    match charset.as_deref() {
+        None | Some("utf-8" | "utf8" | "us-ascii") => Ok(essence.into()),
+        Some(_) if essence == CBOR || essence == BYTES => Ok(essence.into()),
+        // Java's clients name these by default.
+        Some("iso-8859-1" | "windows-1252") if body.is_ascii() => Ok(essence.into()),
+        Some(other) => Err(unsupported(format!("unsupported charset {other} in Content-Type: send UTF-8"))),
     }
-    kind.essence().to_string().to_ascii_lowercase().into()
 }
 
-/// Reads a body without a type, and warns if it looks like JSON with a mistake.
-fn untyped(text: &str) -> Result<Vec<u8>, Problem> {
-    let cbor = json_or_text("body", text)?;
-    let starts_like_json =
-        ["{", "[", "//", "/*", "#"].iter().any(|start| text.trim_start().starts_with(start));
-    if starts_like_json
-        && text.contains(['{', '['])
-        && let Err(error) = serde_json::from_str::<IgnoredAny>(text)
-    {
-        warn(
-            "body",
-            format_args!("read as text, because it is not JSON ({error}): set Content-Type to choose"),
-        );
-    }
-    Ok(cbor)
-}
-
-/// Reads the input `name` as JSON if it is valid and otherwise as a string, and warns if a number changes its spelling.
-pub(super) fn json_or_text(name: &str, text: &str) -> Result<Vec<u8>, Problem> {
-    let cbor = json::from_argument(text)?;
-    if let Some((typed, number)) = json::rewritten_numbers(text).next() {
-        warn(name, format_args!("{typed:.40} is read as the number {number}: quote it to keep it as text"));
-    }
-    Ok(cbor)
+/// The body is in a form that the node cannot read.
+pub(super) fn unsupported(why: impl Into<String>) -> Problem {
+    Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "InvalidArgument", why)
 }
 
 /// The response to a get.
@@ -130,8 +106,7 @@ pub(super) async fn found(texts: &Texts, found: &Found, request: &HeaderMap) -> 
 /// The response to a put or swap: the key's value, and whether this request wrote it.
 pub(super) async fn written(texts: &Texts, found: &Found, won: bool, request: &HeaderMap) -> Response {
     // The write is decided, so fall back to JSON if the value cannot be sent in the requested format.
-    let bare = bare(found, request).inspect_err(|_| warn("accept", NOT_BYTES)).unwrap_or_default();
-    let mut response = match bare {
+    let mut response = match bare(found, request).unwrap_or_default() {
         Some(bare) => bare,
         None => entry(texts, found, Some(won)).await,
     };
@@ -234,12 +209,19 @@ mod tests {
         assert_eq!(read(Some("text/plain"), b"7"), Ok(b"\x617".to_vec()));
         assert_eq!(read(Some("application/octet-stream"), b"7"), Ok(b"\x417".to_vec()));
         assert_eq!(read(Some("application/cbor"), b"\x07"), Ok(vec![7]));
+        assert_eq!(read(Some("text/plain; charset=ISO-8859-1"), b"me"), Ok(b"\x62me".to_vec()));
+        assert_eq!(read(Some("application/json"), b"1.0"), Ok(vec![1]));
         let wrong = [
             (None, &b""[..], 400),
             (Some("application/json"), b"me", 400),
             (Some("application/cbor"), b"\x61", 400),
             (Some("text/plain"), b"\xff", 400),
             (Some("image/png"), b"7", 415),
+            (None, b"1.10", 400),
+            (None, b"{\"a\":1,}", 400),
+            (Some("text/plain; utf-8"), b"me", 400),
+            (Some("text/plain; charset=utf-16"), b"me", 415),
+            (Some("text/plain; charset=ISO-8859-1"), b"\xc3\xa9", 415),
         ];
         for (kind, body, status) in wrong {
             assert_eq!(read(kind, body).unwrap_err().as_u16(), status, "{kind:?} {body:?}");

@@ -12,7 +12,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use tracing::{Instrument, debug, debug_span};
 
-use super::headers::{cluster_id, condition, cors, warning};
+use super::headers::{cluster_id, condition, cors};
 use super::limits::pacer;
 use super::problem::Problem;
 use super::routes::metrics;
@@ -51,7 +51,7 @@ pub(super) async fn serve(
                 operation.enforce(&served.access, &mut request).await?;
                 handle(route, request, next).await
             });
-            let response = warning::collect(checked).instrument(span.clone()).await;
+            let response = checked.instrument(span.clone()).await.into_response();
             let mut response = problem::add_cause(&served.cluster, response).await;
             cluster_id::add(&served.cluster, response.headers_mut());
             response
@@ -75,10 +75,7 @@ pub(super) async fn serve(
 /// Runs the handler, and applies `If-None-Match` unless that does. Only keys have tags, so only `*` can match here.
 async fn handle(route: &str, request: Request, next: Next) -> Result<Response, Problem> {
     let is_claim = request.method() == Method::POST && route != "/v1/sessions";
-    if is_claim
-        || route.starts_with("/v1/kv/")
-        || !condition::needs_absence(request.method(), request.headers())?
-    {
+    if is_claim || route.starts_with("/v1/kv/") || !condition::needs_absence(request.headers())? {
         return Ok(next.run(request).await);
     }
     if !request.method().is_safe() {

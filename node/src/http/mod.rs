@@ -47,7 +47,6 @@ use serde::{Deserialize, Deserializer};
 use tokio::time::Instant;
 
 use access::Access;
-use headers::warning;
 use limits::permits::Permits;
 use limits::quota::Quota;
 use limits::upload::Uploads;
@@ -62,7 +61,7 @@ use texts::Texts;
 /// The header in which a reconnecting watcher names the last event that it received.
 const LAST_EVENT: HeaderName = HeaderName::from_static("last-event-id");
 
-/// The default and maximum request timeout.
+/// The default request timeout, and the maximum of a timeout or a wait.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const LONGEST: Duration = Duration::from_secs(3600);
 
@@ -95,7 +94,6 @@ pub(crate) fn routes(
     let (access, permits, metrics) =
         (Access(secret), Permits::new(budget), Metrics::new(outstanding, trouble));
     let quota = Quota::default();
-    let cluster = cluster.warn_with(|text| warning::warn("request", text));
     let uploads = Uploads::new(max_value, crate::limits::memory_limit());
     let served =
         Arc::new(Shared { cluster, access, texts: Texts::default(), quota, permits, metrics, uploads });
@@ -111,9 +109,9 @@ pub(crate) fn problem(status: StatusCode, code: &'static str, why: String) -> Re
     Problem::new(status, code, why).into_response()
 }
 
-/// The requested timeout, capped at `LONGEST`, or the default.
-fn within(time: Option<Time>) -> Duration {
-    time.map_or(TIMEOUT, |time| time.at_most_longest("timeout"))
+/// The requested timeout, or the default.
+fn within(timeout: Option<Timeout>) -> Duration {
+    timeout.map_or(TIMEOUT, |Timeout(time)| time)
 }
 
 /// The time limit of a request that makes several calls.
@@ -121,7 +119,7 @@ fn within(time: Option<Time>) -> Duration {
 struct Deadline(Instant);
 
 impl Deadline {
-    fn after(timeout: Option<Time>) -> Self {
+    fn after(timeout: Option<Timeout>) -> Self {
         Self(Instant::now() + within(timeout))
     }
 
@@ -134,12 +132,6 @@ impl Deadline {
 #[derive(Clone, Copy)]
 struct Time(Duration);
 
-impl Time {
-    fn at_most_longest(self, name: &str) -> Duration {
-        warning::clamp(name, self.0, Duration::ZERO, LONGEST)
-    }
-}
-
 impl<'de> Deserialize<'de> for Time {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
@@ -149,6 +141,19 @@ impl<'de> Deserialize<'de> for Time {
         match humantime::parse_duration(&text) {
             Ok(_) if text == "0" => Err(wrong(&"it has no unit")),
             parsed => parsed.map(Self).map_err(|error| wrong(&error)),
+        }
+    }
+}
+
+/// The parameter `timeout`, which is at most `LONGEST`.
+#[derive(Clone, Copy)]
+struct Timeout(Duration);
+
+impl<'de> Deserialize<'de> for Timeout {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match Time::deserialize(deserializer)? {
+            Time(time) if time <= LONGEST => Ok(Self(time)),
+            _ => Err(serde::de::Error::custom("a timeout can be at most 1h")),
         }
     }
 }

@@ -1,21 +1,21 @@
 //! Holds every request to the OpenAPI description.
 //!
 //! A route that is not described is not served, one that is not described as public needs a pass, and input that is not
-//! described gets a warning. Tests that follow the description therefore cover the whole API.
+//! described is refused. Tests that follow the description therefore cover the whole API.
 
 use std::sync::LazyLock;
 use std::time::Duration;
 
 use axum::body::{Body, HttpBody, to_bytes};
 use axum::extract::Request;
-use axum::http::{HeaderMap, HeaderName, Method, Uri, header};
+use axum::http::{HeaderMap, HeaderName, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
+use paxoskv_core::codec::Quoted;
 
 use super::access::Access;
 use super::body;
 use super::headers::accept;
 use super::headers::cluster_id::CLUSTER_ID;
-use super::headers::warning::warn;
 use super::problem::Problem;
 use crate::json::ordered::{Json, Map, object};
 
@@ -32,22 +32,24 @@ static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
         .collect()
 });
 
-/// The starts of the names of headers that change what a request means. Browsers and proxies add many others.
-const SIGNIFICANT: [&str; 9] = [
-    "if-",
+/// The starts of the names of headers that change what a request does. Browsers and proxies add many others. The
+/// response itself shows that one such as `Range` or `If-Modified-Since` was not applied.
+const SIGNIFICANT: [&str; 7] = [
+    "if-match",
+    "if-unmodified-since",
     "paxoskv-",
-    "range",
     "content-range",
-    "content-encoding",
     "last-event-id",
     "idempotency-key",
-    "prefer",
     "x-http-method",
 ];
 
-/// Limits on reading an unexpected body, which is done only to name its fields.
+/// These have no options, and refusing a monitor's extra input would make it restart a healthy node.
+const PROBES: [&str; 2] = ["/healthz", "/readyz"];
+
+/// Limits on reading the body of a route that takes none.
 const STRAY_BYTES: usize = 4096;
-const STRAY_TIMEOUT: Duration = Duration::from_secs(1);
+const STRAY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn show() -> Response {
     ([(header::CONTENT_TYPE, "application/json")], TEXT).into_response()
@@ -105,10 +107,13 @@ impl Operation {
             request.extensions_mut().insert(rights);
         }
         accept::check(request.headers(), &self.response_types)?;
+        if PROBES.contains(&self.path) {
+            return Ok(());
+        }
         self.check_query(request.uri())?;
-        self.check_headers(request.headers());
+        self.check_headers(request.headers())?;
         if !self.takes_body && !request.body().is_end_stream() {
-            warn_of_body(std::mem::take(request.body_mut())).await;
+            self.check_no_body(std::mem::take(request.body_mut())).await?;
         }
         Ok(())
     }
@@ -118,49 +123,60 @@ impl Operation {
         let sends_replacement = query.to_ascii_uppercase().contains("%EF%BF%BD");
         for (name, value) in body::query::<Vec<(String, String)>>(uri)? {
             if !self.query.contains(&name.as_str()) {
-                warn(&name, "this parameter has no effect on this route");
-            } else if value.contains(char::REPLACEMENT_CHARACTER) && !sends_replacement {
-                warn(&name, "bytes that are not UTF-8 were replaced with U+FFFD");
+                let why = format!("unknown parameter {}: this route takes {}", Quoted(&name), self.options());
+                return Err(Problem::invalid(why));
+            }
+            if value.contains(char::REPLACEMENT_CHARACTER) && !sends_replacement {
+                return Err(Problem::invalid(format!("the parameter {} is not UTF-8", Quoted(&name))));
             }
         }
         Ok(())
     }
 
-    fn check_headers(&self, headers: &HeaderMap) {
-        let is_universal = |name: &HeaderName| name == CLUSTER_ID || name == header::IF_NONE_MATCH;
-        for name in headers.keys().filter(|name| !is_universal(name)).map(HeaderName::as_str) {
+    fn check_headers(&self, headers: &HeaderMap) -> Result<(), Problem> {
+        for name in headers.keys().filter(|name| **name != CLUSTER_ID).map(HeaderName::as_str) {
             if SIGNIFICANT.iter().any(|start| name.starts_with(start))
                 && !self.headers.iter().any(|known| known.eq_ignore_ascii_case(name))
             {
-                warn(name, "this header has no effect on this route");
+                return Err(Problem::invalid(format!(
+                    "this route does not support the header {name}: omit it"
+                )));
             }
+        }
+        let mut encodings = headers.get_all(header::CONTENT_ENCODING).iter();
+        if encodings.any(|encoding| !encoding.as_bytes().eq_ignore_ascii_case(b"identity")) {
+            return Err(body::unsupported(
+                "the header content-encoding is not supported: send the body as it is",
+            ));
         }
         for name in [header::AUTHORIZATION, header::CONTENT_TYPE] {
-            if headers.get_all(&name).iter().nth(1).is_some() {
-                warn(name.as_str(), "only the first of these headers is used");
+            if headers.get_all(&name).iter().any(|line| Some(line) != headers.get(&name)) {
+                return Err(Problem::invalid(format!("the header {name} has different values: send one")));
             }
         }
+        Ok(())
     }
-}
 
-/// Other stores take options such as a TTL as JSON or form fields, so clients try that here too.
-async fn warn_of_body(body: Body) {
-    let bytes = match tokio::time::timeout(STRAY_TIMEOUT, to_bytes(body, STRAY_BYTES)).await {
-        Ok(Ok(bytes)) if bytes.is_empty() => return,
-        read => read.ok().and_then(Result::ok).unwrap_or_default(),
-    };
-    let text = String::from_utf8_lossy(&bytes);
-    let object = serde_json::from_str::<serde_json::Map<String, serde_json::Value>>(&text);
-    let mut fields: Vec<&str> = match &object {
-        Ok(object) => object.keys().map(String::as_str).collect(),
-        Err(_) => text.split('&').filter_map(|field| Some(field.split_once('=')?.0)).collect(),
-    };
-    // The order of a map depends on the features of serde_json.
-    fields.sort_unstable();
-    if fields.is_empty() {
-        warn("body", "this route takes no body");
+    /// Other stores take options such as a TTL as JSON or form fields, so clients try that here too. Some libraries
+    /// send `{}` or `null` for no body.
+    async fn check_no_body(&self, body: Body) -> Result<(), Problem> {
+        let Ok(read) = tokio::time::timeout(STRAY_TIMEOUT, to_bytes(body, STRAY_BYTES)).await else {
+            return Err(Problem::new(
+                StatusCode::REQUEST_TIMEOUT,
+                "Timeout",
+                "timed out reading the request body",
+            ));
+        };
+        if read.is_ok_and(|bytes| matches!(bytes.trim_ascii(), b"" | b"{}" | b"null")) {
+            return Ok(());
+        }
+        Err(Problem::invalid(format!(
+            "this route takes no body: in the query string, it takes {}",
+            self.options()
+        )))
     }
-    for field in fields {
-        warn(field, "this body field has no effect: options belong in the query string");
+
+    fn options(&self) -> String {
+        if self.query.is_empty() { "no parameters".into() } else { self.query.join(", ") }
     }
 }

@@ -2,8 +2,10 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use paxoskv_core::codec::Escaped;
 use paxoskv_core::{Cluster, Effect, Error};
 
+use crate::json;
 use crate::json::ordered::{Json, object};
 use crate::pass::BadPass;
 
@@ -73,8 +75,8 @@ impl Problem {
 
     /// Converts the error of the check that precedes a put or a set.
     pub(super) fn of_leases(error: Error) -> Self {
-        let why = "nothing was written, because the session has ended or the bound_to key is vacant: open a new \
-                   session, or put that key first";
+        let why = "nothing was written, because the session has ended, the bound_to key is vacant or until is 0: \
+                   open a new session, put that key first, or allow more time";
         match error {
             Error::LeaseEnded => Self::new(StatusCode::CONFLICT, error.code(), why),
             error => error.into(),
@@ -96,7 +98,7 @@ impl Problem {
             Error::LeaseEnded => {
                 "the entry ended during the swap: the new value may have been visible briefly"
             }
-            Error::Timeout { effect: Effect::Unknown } => {
+            Error::Timeout { effect: Effect::Unknown, .. } => {
                 "the result is not known: the swap may still take effect, and repeating it then returns 412 unless \
                  both requests have a Paxoskv-Swap-Id"
             }
@@ -117,6 +119,24 @@ impl Problem {
     /// The same problem, as the reason why a precondition has failed.
     pub(super) fn of_precondition(self) -> Self {
         Self { status: StatusCode::PRECONDITION_FAILED, ..self }
+    }
+
+    /// Names the key that the request is for. `typed` is the key as the client wrote it.
+    pub(super) fn of_key(self, typed: &str) -> Self {
+        match json::from_argument(typed) {
+            Ok(key) if !self.detail.starts_with(&format!("{typed} has ")) => {
+                self.naming(&format!("key {}", Escaped(&Json::from_cbor(&key).to_string())))
+            }
+            _ => self,
+        }
+    }
+
+    /// Starts the detail with a subject such as `lock "printer"`, unless it has that.
+    pub(super) fn naming(self, subject: &str) -> Self {
+        match self.detail.contains(subject) {
+            true => self,
+            false => Self { detail: format!("{subject:.200}: {}", self.detail), ..self },
+        }
     }
 
     pub(super) fn code(&self) -> &'static str {
@@ -151,9 +171,8 @@ impl From<Error> for Problem {
             Error::Overloaded { .. } => StatusCode::TOO_MANY_REQUESTS,
             Error::StoreFull { .. } => StatusCode::INSUFFICIENT_STORAGE,
             // 504 means that the outcome is unknown.
-            Error::Timeout { effect: Effect::Unknown } | Error::NoQuorum { effect: Effect::Unknown, .. } => {
-                StatusCode::GATEWAY_TIMEOUT
-            }
+            Error::Timeout { effect: Effect::Unknown, .. }
+            | Error::NoQuorum { effect: Effect::Unknown, .. } => StatusCode::GATEWAY_TIMEOUT,
             Error::Storage { .. } => StatusCode::INTERNAL_SERVER_ERROR,
             _ => StatusCode::SERVICE_UNAVAILABLE,
         };

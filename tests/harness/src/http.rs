@@ -175,15 +175,17 @@ impl Streaming {
         Answer { body, ..self.head }
     }
 
-    /// Reads the next server-sent event, and returns its ID and its JSON data.
+    /// Reads the next server-sent event without a name, and returns its ID and its JSON data.
     pub fn next_event(&mut self) -> (String, Json) {
-        let (mut id, mut lines) = (String::new(), (&mut self.body).lines());
+        let (mut id, mut is_named, mut lines) = (String::new(), false, (&mut self.body).lines());
         while let Some(line) =
             drive(&mut self.connection.driver, &self.request, lines.try_next()).expect(&self.request)
         {
             if let Some(of) = line.strip_prefix("id: ") {
                 id = of.to_owned();
-            } else if let Some(data) = line.strip_prefix("data: ") {
+            } else if line.is_empty() || line.starts_with("event: ") {
+                is_named = !line.is_empty();
+            } else if let Some(data) = line.strip_prefix("data: ").filter(|_| !is_named) {
                 return (id, serde_json::from_str(data).expect(data));
             }
         }

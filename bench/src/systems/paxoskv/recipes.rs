@@ -85,6 +85,6 @@ impl Coordinator for Http {
 
     async fn watch(&self, key: &str, count: usize) -> Result<Vec<Values>> {
         let value = |data: &str| Ok(serde_json::from_str::<Entry>(&data["data: ".len()..])?.value);
-        self.streams(count, &format!("GET /v1/watch/{key}"), "", "data: ", value).await
+        self.streams(count, &format!("GET /v1/watch/{key}"), "", r#"data: {"generation""#, value).await
     }
 }

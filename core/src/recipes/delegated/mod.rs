@@ -7,6 +7,7 @@
 
 mod eviction;
 mod reuse;
+mod rivals;
 mod unnamed;
 
 use std::future::{pending, poll_fn};
@@ -28,6 +29,7 @@ pub use crate::types::RequestNumber;
 use crate::types::{Effect, Error, Lease, SessionId, SessionInfo, Value};
 pub use eviction::evict_session;
 use reuse::Named;
+pub use rivals::rivals;
 use unnamed::Waiter;
 
 /// How long a request runs before it watches for its withdrawal and its session's end. Those only cut a wait short: a

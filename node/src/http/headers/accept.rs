@@ -4,7 +4,6 @@ use axum::http::{HeaderMap, StatusCode, header};
 use headers_accept::Accept;
 use mediatype::{MediaType, MediaTypeList, ReadParams, names};
 
-use super::warning::warn;
 use crate::http::problem::Problem;
 
 /// The offered media type that the client prefers, if it accepts any. Without a preference, that is the first.
@@ -22,15 +21,14 @@ pub(in crate::http) fn choose<'a>(headers: &HeaderMap, offered: &[&'a str]) -> O
 }
 
 /// Refuses a request that accepts no offer and excludes the first with `q=0`. One that merely names other types gets
-/// the first offer and a warning, as the RFC permits.
+/// the first offer, as the RFC permits.
 pub(in crate::http) fn check(headers: &HeaderMap, offered: &[&str]) -> Result<(), Problem> {
     let (Some(first), None) = (offered.first(), choose(headers, offered)) else { return Ok(()) };
-    let why = format!("this route responds with {}", offered.join(" or "));
     if negotiate(headers, &[first], |range| range.essence().to_string()).is_some() {
-        let why = format!("Accept permits no available type: {why}");
+        let why =
+            format!("Accept permits no available type: this route responds with {}", offered.join(" or "));
         return Err(Problem::new(StatusCode::NOT_ACCEPTABLE, "InvalidArgument", why));
     }
-    warn("accept", format_args!("ignored, because {why}"));
     Ok(())
 }
 
@@ -42,12 +40,8 @@ fn negotiate<'a>(
     let mut ranges = Vec::new();
     for line in headers.get_all(header::ACCEPT) {
         // Some common clients send one malformed range among valid ones.
-        for range in MediaTypeList::new(line.to_str().unwrap_or("?")) {
-            match range {
-                Ok(range) => ranges.push(simplify(&range)),
-                Err(_) => warn("accept", "a malformed media range is ignored"),
-            }
-        }
+        ranges
+            .extend(MediaTypeList::new(line.to_str().unwrap_or("?")).flatten().map(|range| simplify(&range)));
     }
     if ranges.is_empty() {
         return offered.first().copied();

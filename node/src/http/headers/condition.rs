@@ -5,7 +5,6 @@ use axum::response::Response;
 use headers::{ETag, HeaderMapExt};
 use paxoskv_core::{Found, KeyVersion, SwapId};
 
-use super::warning::warn;
 use crate::http::problem::Problem;
 
 /// The versions that a header names.
@@ -18,17 +17,14 @@ enum Tags {
 
 impl Tags {
     /// Parses the header, if present. Repeated header lines form one list.
-    fn of(method: &Method, headers: &HeaderMap, name: &HeaderName) -> Result<Option<Self>, Problem> {
+    fn of(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Self>, Problem> {
         const EXPECTED: &str = r#"expected * or versions in double quotes, such as "0.3""#;
         let Some(list) = joined(headers, name) else { return Ok(None) };
         let is_weak = name == header::IF_NONE_MATCH;
         let tags = if list.trim_ascii() == "*" { Some(Self::Any) } else { Self::parse(&list, is_weak) };
         if tags.is_none() {
-            if !method.is_safe() {
-                let name = if is_weak { "If-None-Match" } else { "If-Match" };
-                return Err(Problem::invalid(format!("malformed {name}: {EXPECTED}")));
-            }
-            warn(name.as_str(), format_args!("ignored: {EXPECTED}"));
+            let name = if is_weak { "If-None-Match" } else { "If-Match" };
+            return Err(Problem::invalid(format!("malformed {name}: {EXPECTED}")));
         }
         Ok(tags)
     }
@@ -65,8 +61,8 @@ impl Tags {
 }
 
 /// Whether a request has `If-None-Match: *`.
-pub(in crate::http) fn needs_absence(method: &Method, headers: &HeaderMap) -> Result<bool, Problem> {
-    Ok(Tags::of(method, headers, &header::IF_NONE_MATCH)? == Some(Tags::Any))
+pub(in crate::http) fn needs_absence(headers: &HeaderMap) -> Result<bool, Problem> {
+    Ok(Tags::of(headers, &header::IF_NONE_MATCH)? == Some(Tags::Any))
 }
 
 /// The preconditions of a request for a key.
@@ -85,14 +81,10 @@ impl Condition {
         headers: &HeaderMap,
         generation: Option<u64>,
     ) -> Result<Self, Problem> {
-        let if_match = Tags::of(method, headers, &header::IF_MATCH)?;
-        let if_none_match = Tags::of(method, headers, &header::IF_NONE_MATCH)?;
+        let if_match = Tags::of(headers, &header::IF_MATCH)?;
+        let if_none_match = Tags::of(headers, &header::IF_NONE_MATCH)?;
         let condition = Self { if_match, if_none_match, generation, never: None };
-        let never = condition.contradiction(method);
-        if let Some(why) = never {
-            warn(if condition.needs_value() { "if-match" } else { "if-none-match" }, why);
-        }
-        Ok(Self { never, ..condition })
+        Ok(Self { never: condition.contradiction(method), ..condition })
     }
 
     fn contradiction(&self, method: &Method) -> Option<&'static str> {

@@ -7,7 +7,7 @@ const METHODS: &str = "GET,PUT,POST,DELETE";
 const REQUEST_HEADERS: &str = "authorization,content-type,accept,if-match,if-none-match,paxoskv-swap-id,\
      last-event-id,paxoskv-cluster-id";
 const RESPONSE_HEADERS: &str = "paxoskv-generation,paxoskv-won,etag,retry-after,www-authenticate,paxoskv-quorum,\
-                                paxoskv-warning,paxoskv-cluster-id,paxoskv-expires-at,paxoskv-ttl-ms";
+                                paxoskv-cluster-id,paxoskv-expires-at,paxoskv-ttl-ms";
 
 /// The response to any `OPTIONS` request.
 pub(in crate::http) fn preflight(origin: Option<HeaderValue>) -> Response {

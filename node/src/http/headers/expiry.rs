@@ -4,27 +4,23 @@
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
-use paxoskv_core::{Cluster, Found};
+use paxoskv_core::{Cluster, Error, Found};
 
-use super::warning::warn;
 use crate::json::ordered::objects::{millis, timestamp};
 
 const EXPIRES_AT: HeaderName = HeaderName::from_static("paxoskv-expires-at");
 const TTL: HeaderName = HeaderName::from_static("paxoskv-ttl-ms");
 
-/// The value has been read, so a failure here is only a warning.
+/// A failure must fail the get, because an entry without these headers does not expire.
 pub(in crate::http) async fn add(
     cluster: &Cluster,
     found: &Found,
     timeout: Duration,
     headers: &mut HeaderMap,
-) {
-    match cluster.expiry(found).timeout(timeout).await {
-        Ok(expiry) => {
-            let deadline = expiry.deadline.and_then(|at| HeaderValue::try_from(timestamp(at)).ok());
-            headers.extend(deadline.map(|at| (EXPIRES_AT, at)));
-            headers.extend(expiry.ttl.map(|ttl| (TTL, HeaderValue::from(millis(ttl)))));
-        }
-        Err(error) => warn("request", format_args!("the key's expiry could not be read: {error}")),
-    }
+) -> Result<(), Error> {
+    let expiry = cluster.expiry(found).timeout(timeout).await?;
+    let deadline = expiry.deadline.and_then(|at| HeaderValue::try_from(timestamp(at)).ok());
+    headers.extend(deadline.map(|at| (EXPIRES_AT, at)));
+    headers.extend(expiry.ttl.map(|ttl| (TTL, HeaderValue::from(millis(ttl)))));
+    Ok(())
 }

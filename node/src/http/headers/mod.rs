@@ -5,4 +5,3 @@ pub(super) mod cluster_id;
 pub(super) mod condition;
 pub(super) mod cors;
 pub(super) mod expiry;
-pub(super) mod warning;

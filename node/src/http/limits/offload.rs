@@ -2,8 +2,6 @@
 
 use tokio::sync::Semaphore;
 
-use crate::http::headers::warning;
-
 /// The most bytes that are converted in place. A hand-off would cost more than it saves.
 pub(in crate::http) const IN_PLACE: usize = 4 << 10;
 
@@ -21,13 +19,10 @@ pub(in crate::http) async fn run<T: Send + 'static>(
     let permit = WORKER.acquire().await;
     let task = tokio::task::spawn_blocking(move || {
         let _held_until_done = permit;
-        warning::capture(work)
+        work()
     });
     match task.await {
-        Ok((result, warnings)) => {
-            warnings.into_iter().for_each(warning::add);
-            result
-        }
+        Ok(result) => result,
         Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
         // The runtime is shutting down, and drops this task too.
         Err(_) => std::future::pending().await,

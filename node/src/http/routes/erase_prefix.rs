@@ -8,9 +8,8 @@ use paxoskv_core::{EraseReport, Erasure};
 use serde::Deserialize;
 
 use crate::http::access::{Need, Rights};
-use crate::http::headers::warning::warn;
 use crate::http::problem::Problem;
-use crate::http::{MOST_BYTES, Served, Time, body, within};
+use crate::http::{MOST_BYTES, Served, Timeout, body, within};
 use crate::json::ordered::objects;
 
 #[derive(Deserialize)]
@@ -19,7 +18,7 @@ struct EraseQuery {
     prefix: String,
     #[serde(default)]
     bucket: String,
-    timeout: Option<Time>,
+    timeout: Option<Timeout>,
 }
 
 /// Erases all erasable keys with a prefix. Only the report has a size limit.
@@ -41,10 +40,6 @@ pub(super) async fn erase(
     }
     let mut report = objects::erase_report(&report);
     if bytes > MOST_BYTES {
-        warn(
-            "prefix",
-            "the erase is complete, but its report is cut short: list the prefix to see what remains",
-        );
         report["truncated"] = true.into();
     }
     Ok(body::large_json(bytes, move || report.to_string()).await)

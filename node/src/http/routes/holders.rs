@@ -5,17 +5,15 @@ use axum::http::Uri;
 use axum::response::Response;
 use futures::future::join_all;
 use futures::{StreamExt, stream};
-use paxoskv_core::codec::Reader;
+use paxoskv_core::codec::{Quoted, Reader};
 use paxoskv_core::{Keys, Listed};
 use serde::Deserialize;
 
-use super::listing::{Options, stale_member};
+use super::listing::Options;
 use super::locks::named;
-use super::sessions::TimeoutQuery;
 use crate::http::access::{Need, Rights};
-use crate::http::headers::warning::warn;
 use crate::http::problem::Problem;
-use crate::http::{Flag, MOST_BYTES, Served, Time, body, within};
+use crate::http::{Flag, MOST_BYTES, Served, Timeout, body, within};
 use crate::json::ordered::objects;
 use crate::pass::Action;
 
@@ -26,28 +24,23 @@ struct SessionsQuery {
     prefix: String,
     consistent: Flag,
     local: Flag,
-    timeout: Option<Time>,
+    timeout: Option<Timeout>,
 }
 
-/// Other parameters only get a warning, because existing clients may send them.
 #[derive(Default, Deserialize)]
-#[serde(default)]
+#[serde(deny_unknown_fields, default)]
 struct ClaimsQuery {
     prefix: String,
     consistent: Flag,
     local: Flag,
+    timeout: Option<Timeout>,
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct LeaderQuery {
     name: Option<String>,
-}
-
-/// A malformed timeout only gets a warning, because existing clients may send one.
-fn lenient_timeout(uri: &Uri) -> Option<Time> {
-    let query =
-        body::query::<TimeoutQuery>(uri).inspect_err(|_| warn("timeout", "not a duration such as 30s"));
-    query.ok()?.timeout
+    timeout: Option<Timeout>,
 }
 
 /// Lists the held locks with their fencing tokens.
@@ -71,14 +64,14 @@ pub(super) async fn elections(
 }
 
 async fn list(claims: Keys, what: &'static str, rights: &Rights, uri: &Uri) -> Result<Response, Problem> {
-    let ClaimsQuery { prefix, consistent, local } = body::query(uri)?;
+    let ClaimsQuery { prefix, consistent, local, timeout } = body::query(uri)?;
     rights.require(Need::Claim(Action::Read, &prefix))?;
-    let options = Options { consistent, local, timeout: lenient_timeout(uri) };
+    let options = Options { consistent, local, timeout };
     let scan = Scan::read(vec![(what, claims)], &prefix, options).await?;
-    let (more, stale) = (scan.is_truncated(), stale_member(scan.is_stale));
+    let more = scan.is_truncated();
     let write = move || {
         let held = body::array(scan.held.iter().map(|(_, listed)| objects::held(listed)));
-        format!(r#"{{"{what}":{held},"more":{more}{stale}}}"#)
+        format!(r#"{{"{what}":{held},"more":{more}}}"#)
     };
     Ok(body::large_json(scan.bytes, write).await)
 }
@@ -99,10 +92,10 @@ pub(super) async fn sessions(
     // Keys without an owner count towards the limit, because scanning them takes time too.
     sources.push(("key", served.cluster.keys(&prefix).bucket(&bucket)));
     let scan = Scan::read(sources, &prefix, Options { consistent, local, timeout }).await?;
-    let (more, stale) = (scan.is_truncated(), stale_member(scan.is_stale));
+    let more = scan.is_truncated();
     let write = move || {
         let sessions = body::array(objects::sessions(scan.held).into_iter());
-        format!(r#"{{"sessions":{sessions},"more":{more}{stale}}}"#)
+        format!(r#"{{"sessions":{sessions},"more":{more}}}"#)
     };
     Ok(body::large_json(scan.bytes, write).await)
 }
@@ -113,7 +106,6 @@ struct Scan {
     held: Vec<(&'static str, Listed)>,
     /// The size of the names and values that were read. The scan stops at `MOST_BYTES`.
     bytes: usize,
-    is_stale: bool,
 }
 
 impl Scan {
@@ -126,23 +118,18 @@ impl Scan {
         // The listings start together, so that they share one round trip.
         let started = join_all(listings.into_iter().map(|keys| options.apply(keys).into_future())).await;
         let mut scan = Self::default();
-        for (kind, (first, mut keys)) in kinds.into_iter().zip(started) {
-            let mut items = stream::iter(first).chain(&mut keys);
+        for (kind, (first, keys)) in kinds.into_iter().zip(started) {
+            let mut items = stream::iter(first).chain(keys);
             while let Some(listed) = items.next().await.transpose()? {
                 if !Reader::new(listed.key.cbor()).text().unwrap_or_default().starts_with(prefix) {
                     continue;
                 }
                 scan.bytes += listed.key.cbor().len() + listed.found.cbor().len();
                 if scan.is_truncated() {
-                    warn(
-                        "prefix",
-                        format_args!("the list stops at {} MiB: use a longer prefix", MOST_BYTES >> 20),
-                    );
                     break;
                 }
                 scan.held.extend(listed.found.owner().map(|_| (kind, listed)));
             }
-            scan.is_stale |= keys.is_stale();
         }
         Ok(scan)
     }
@@ -159,11 +146,13 @@ pub(super) async fn leader(
     Path(name): Path<String>,
     uri: Uri,
 ) -> Result<Response, Problem> {
-    let name = named(name, body::query::<LeaderQuery>(&uri)?.name.as_deref());
+    let query: LeaderQuery = body::query(&uri)?;
+    let name = named(name, query.name.as_deref())?;
     rights.require(Need::Claim(Action::Read, &name))?;
     let _permit = served.permits.for_request()?;
-    let timeout = within(lenient_timeout(&uri));
-    let found = served.cluster.election(&name).leader().timeout(timeout).await?;
-    let found = found.ok_or_else(|| Problem::absent(format!("the election {name:?} has no leader")))?;
+    let subject = format!("election {}", Quoted(&name));
+    let found = served.cluster.election(&name).leader().timeout(within(query.timeout)).await;
+    let found = found.map_err(|error| Problem::from(error).naming(&subject))?;
+    let found = found.ok_or_else(|| Problem::absent(format!("the {subject} has no leader")))?;
     Ok(body::entry(&served.texts, &found, None).await)
 }

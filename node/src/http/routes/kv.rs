@@ -5,18 +5,18 @@ use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Json, Response};
 use futures::StreamExt;
 use paxoskv_core::codec::{Hex, Reader};
-use paxoskv_core::{Counters, Error, Generation, Key, Listed, SessionId};
+use paxoskv_core::{Error, Generation, Key, Listed, SessionId};
 use serde::Deserialize;
 
-use super::listing::{Options, stale_member};
+use super::listing::Options;
 use super::swap::Conditional;
 use super::ttl::KeyTtl;
 use crate::http::access::{Need, Rights};
 use crate::http::headers::condition::{Attempt, Condition, tagged};
 use crate::http::headers::expiry;
-use crate::http::headers::warning::{clamp, warn};
 use crate::http::problem::Problem;
-use crate::http::{Deadline, Flag, MOST_BYTES, Served, Time, body, within};
+use crate::http::{Deadline, Flag, LONGEST, MOST_BYTES, Served, Shared, Time, Timeout, body, within};
+use crate::json;
 use crate::json::ordered::{object, objects};
 use crate::pass::Action;
 
@@ -37,7 +37,7 @@ pub(super) struct PutQuery {
     bound_to: Option<String>,
     bound_to_bucket: Option<String>,
     #[serde(alias = "wait")]
-    timeout: Option<Time>,
+    timeout: Option<Timeout>,
 }
 
 impl PutQuery {
@@ -52,16 +52,20 @@ impl PutQuery {
         Err(Problem::invalid(format!("a swap changes only the value: {what} until, session or bound_to")))
     }
 
-    fn warn_of_unused(&self, is_swap: bool) {
+    /// Refuses the parameters that would have no effect.
+    fn check_unused(&self, is_swap: bool) -> Result<(), Problem> {
         let is_mutable = is_swap || self.set.0 || self.mutable == Some(Flag(true));
         for (name, flag) in [("mutable", self.mutable), ("erasable", self.erasable)] {
             if is_mutable && flag == Some(Flag(false)) {
-                warn(name, "false has no effect, because this request writes a mutable, erasable entry");
+                let why =
+                    format!("{name} cannot be false, because this request writes a mutable, erasable entry");
+                return Err(Problem::invalid(why));
             }
         }
         if self.bound_to_bucket.is_some() && self.bound_to.is_none() {
-            warn("bound_to_bucket", "this parameter has no effect without bound_to");
+            return Err(Problem::invalid("bound_to_bucket needs bound_to"));
         }
+        Ok(())
     }
 }
 
@@ -72,9 +76,13 @@ pub(super) async fn put(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
+    write(&served, &rights, &name, request).await.map_err(|problem| problem.of_key(&name))
+}
+
+async fn write(served: &Shared, rights: &Rights, name: &str, request: Request) -> Result<Response, Problem> {
     let query: PutQuery = body::query(request.uri())?;
     let (head, body) = request.into_parts();
-    let key = rights.key(Action::Write, &query.bucket, &name)?;
+    let key = rights.key(Action::Write, &query.bucket, name)?;
     let (bytes, _reserved) = served.permits.upload(served.uploads.receive(head.version, body)).await?;
     let value = body::value(&head.headers, bytes).await?;
     let _permit = served.permits.for_write()?;
@@ -83,13 +91,13 @@ pub(super) async fn put(
     let attempt = Attempt::of(&head.headers, &condition)?;
     let (is_swap, overwrites) = (condition.needs_value(), query.set.0 && !condition.needs_absence());
     let ttl = KeyTtl::new(query.ttl, query.change_ttl)?;
-    query.warn_of_unused(is_swap);
+    query.check_unused(is_swap)?;
     if is_swap || overwrites && condition.is_given() {
         query.check_swap(is_swap)?;
         // This only validates the TTL, so that a later `InvalidArgument` means a conflict with the entry.
         drop(ttl.put(cluster.set(key.clone(), value.clone())).check_leases().await?);
         let deadline = Deadline::after(query.timeout);
-        let write = Conditional { served: &served, bucket, key, name: &name, condition, attempt, deadline };
+        let write = Conditional { served, bucket, key, name, condition, attempt, deadline };
         return match is_swap {
             true => Box::pin(write.swap(value, ttl, &head.headers)).await,
             false => Box::pin(write.set(value, ttl, &head.headers)).await,
@@ -105,13 +113,6 @@ pub(super) async fn put(
     }
     if let Some(Time(until)) = query.until {
         put = put.expires_in(until);
-        let skew = cluster.counters().clock_skew;
-        if skew > Counters::MAX_CLOCK_SKEW {
-            warn(
-                "until",
-                format_args!("the seats' clocks differ by {} s, so the key may expire late", skew.as_secs()),
-            );
-        }
     }
     if let Some(session) = query.session {
         put = put.bound_to_peer(session.parse::<SessionId>()?);
@@ -136,7 +137,7 @@ pub(super) struct GetQuery {
     local: Flag,
     guess: Flag,
     wait: Option<Time>,
-    timeout: Option<Time>,
+    timeout: Option<Timeout>,
 }
 
 /// Returns a key's value.
@@ -146,10 +147,14 @@ pub(super) async fn get(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
+    read(&served, &rights, &name, request).await.map_err(|problem| problem.of_key(&name))
+}
+
+async fn read(served: &Shared, rights: &Rights, name: &str, request: Request) -> Result<Response, Problem> {
     let (head, _) = request.into_parts();
     let query: GetQuery = body::query(&head.uri)?;
     let condition = Condition::of(&head.method, &head.headers, None)?;
-    let key = rights.key(Action::Read, &query.bucket, &name)?;
+    let key = rights.key(Action::Read, &query.bucket, name)?;
     let reading = served.permits.for_request()?;
     let get = |within| served.cluster.get(key.clone()).bucket(&query.bucket).timeout(within);
     let deadline = Deadline::after(query.timeout);
@@ -160,9 +165,9 @@ pub(super) async fn get(
     }
     drop(reading);
     // The `wait` period starts only once the key is known to be vacant.
-    if let (None, Some(wait)) = (&found, query.wait) {
+    if let (None, Some(Time(wait))) = (&found, query.wait) {
         let _permit = served.permits.for_waiter()?;
-        found = match get(wait.at_most_longest("wait")).wait().await {
+        found = match get(wait.min(LONGEST)).wait().await {
             Err(Error::Timeout { .. }) => None,
             found => found?,
         };
@@ -182,7 +187,7 @@ pub(super) async fn get(
     let mut response = body::found(&served.texts, &found, &head.headers).await?;
     // Looking up a TTL can need a quorum, which a local read or a guess must not wait for.
     if !found.leases().is_empty() && !query.local.0 && !query.guess.0 {
-        expiry::add(&served.cluster, &found, within(query.timeout), response.headers_mut()).await;
+        expiry::add(&served.cluster, &found, within(query.timeout), response.headers_mut()).await?;
     }
     Ok(response)
 }
@@ -193,7 +198,7 @@ pub(super) struct DeleteQuery {
     bucket: String,
     generation: Option<u64>,
     #[serde(alias = "wait")]
-    timeout: Option<Time>,
+    timeout: Option<Timeout>,
 }
 
 /// Erases an erasable entry.
@@ -203,16 +208,18 @@ pub(super) async fn delete(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
+    erase(&served, &rights, &name, request).await.map_err(|problem| problem.of_key(&name))
+}
+
+async fn erase(served: &Shared, rights: &Rights, name: &str, request: Request) -> Result<Response, Problem> {
     let query: DeleteQuery = body::query(request.uri())?;
-    let key = rights.key(Action::Write, &query.bucket, &name)?;
+    let key = rights.key(Action::Write, &query.bucket, name)?;
     let _permit = served.permits.for_write()?;
     let condition = Condition::of(request.method(), request.headers(), query.generation)?;
     let attempt = Attempt::of(request.headers(), &condition)?;
     if condition.is_given() {
         let (bucket, deadline) = (&query.bucket, Deadline::after(query.timeout));
-        return Conditional { served: &served, bucket, key, name: &name, condition, attempt, deadline }
-            .erase()
-            .await;
+        return Conditional { served, bucket, key, name, condition, attempt, deadline }.erase().await;
     }
     let mut erase = served.cluster.erase(key).bucket(&query.bucket).timeout(within(query.timeout));
     if let Some(generation) = query.generation {
@@ -233,7 +240,7 @@ struct KeysQuery {
     limit: Option<usize>,
     consistent: Flag,
     local: Flag,
-    timeout: Option<Time>,
+    timeout: Option<Timeout>,
 }
 
 /// Lists a page of the keys with a prefix. If there are more, `next` is the cursor to pass as `after`.
@@ -245,11 +252,11 @@ pub(super) async fn keys(
     let query: KeysQuery = body::query(&uri)?;
     rights.require(Need::Prefix { bucket: &query.bucket, prefix: &query.prefix })?;
     let _permit = served.permits.for_request()?;
-    let limit = clamp("limit", query.limit.unwrap_or(PAGE), 1, PAGE);
+    let limit = query.limit.unwrap_or(PAGE).clamp(1, PAGE);
     let options = Options { consistent: query.consistent, local: query.local, timeout: query.timeout };
     let mut keys = options.apply(served.cluster.keys(&query.prefix).bucket(&query.bucket));
     if let Some(after) = &query.after {
-        keys = keys.after(Key::from_cbor(&body::json_or_text("after", after)?)?);
+        keys = keys.after(Key::from_cbor(&json::from_argument(after)?)?);
     }
     let (mut page, mut next, mut bytes) = (Vec::<Listed>::new(), None, 0);
     while let Some(listed) = keys.next().await {
@@ -262,10 +269,9 @@ pub(super) async fn keys(
         page.push(listed);
     }
     bytes += page.iter().map(|listed| listed.key.cbor().len()).sum::<usize>();
-    let stale = stale_member(keys.is_stale());
     let write = move || {
         let (keys, next) = (body::array(page.iter().map(objects::listed)), serde_json::json!(next));
-        format!(r#"{{"keys":{keys},"next":{next}{stale}}}"#)
+        format!(r#"{{"keys":{keys},"next":{next}}}"#)
     };
     Ok(body::large_json(bytes, write).await)
 }

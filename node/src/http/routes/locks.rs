@@ -6,9 +6,10 @@ use std::time::Duration;
 use axum::extract::{Path, Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use paxoskv_core::codec::{Escaped, Quoted};
 use paxoskv_core::recipes::Holding;
 use paxoskv_core::recipes::delegated::{self, Answer, Otherwise, Released, Renewer, Through};
-use paxoskv_core::{Error, Generation, SessionId, Value};
+use paxoskv_core::{Error, Found, Generation, SessionId, Value};
 use paxoskv_transport_ws::Slot;
 use tokio::time::{Instant, timeout};
 
@@ -18,9 +19,8 @@ use super::label::{Label, authorise};
 use super::sessions::{HoldQuery, NO_WAIT, gone, without_ttl};
 use crate::http::access::{Need, Rights};
 use crate::http::headers::condition::needs_absence;
-use crate::http::headers::warning::{clamp, warn};
 use crate::http::problem::Problem;
-use crate::http::{Deadline, Served, Shared, TIMEOUT, Time, body};
+use crate::http::{Deadline, LONGEST, Served, Shared, TIMEOUT, Time, body, within};
 use crate::json::ordered::objects::millis;
 use crate::json::ordered::{Json, object};
 use crate::pass::Action;
@@ -30,6 +30,9 @@ const LONGEST_KEPT_ALIVE: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// How long a request waits before its connection is probed, which takes several system calls.
 const UNPROBED: Duration = Duration::from_millis(500);
+
+/// The most bytes of a holder's description that an error repeats.
+const LONGEST_DESCRIPTION: usize = 200;
 
 #[derive(Clone, Copy)]
 enum Kind {
@@ -51,16 +54,20 @@ impl Kind {
             Self::Election => "election",
         }
     }
+
+    /// How errors refer to a lock or election.
+    fn subject(self, name: &str) -> String {
+        format!("{} {}", self.noun(), Quoted(name))
+    }
 }
 
 /// The name of a lock or election. Clients and proxies remove `.` and `..` from paths, so it can be in the query.
-pub(super) fn named(in_path: String, in_query: Option<&str>) -> String {
+pub(super) fn named(in_path: String, in_query: Option<&str>) -> Result<String, Problem> {
     match in_query {
-        Some(name) if in_path == "-" => return name.to_owned(),
-        Some(_) => warn("name", "this parameter has no effect unless the name in the path is -"),
-        None => {}
+        Some(name) if in_path == "-" => Ok(name.to_owned()),
+        Some(_) => Err(Problem::invalid("the parameter name needs - as the name in the path")),
+        None => Ok(in_path),
     }
-    in_path
 }
 
 /// Acquires a lock, queueing behind other waiters.
@@ -71,9 +78,9 @@ pub(super) async fn lock(
     request: Request,
 ) -> Result<Response, Problem> {
     let query = HoldQuery::of_claim(&request)?;
-    let name = named(name, query.name.as_deref());
+    let name = named(name, query.name.as_deref())?;
     rights.require(Need::Claim(Action::Write, &name))?;
-    let if_free = needs_absence(request.method(), request.headers())?;
+    let if_free = needs_absence(request.headers())?;
     let value = Value::new(&query.by.as_deref().unwrap_or("an HTTP client"))?;
     let slot = request.extensions().get().cloned();
     let kind = Kind::Lock { limit: query.limit()? };
@@ -89,9 +96,9 @@ pub(super) async fn campaign(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
-    let query = HoldQuery::of_claim(&request)?.without_limit()?;
+    let query = HoldQuery::of_claim(&request)?;
     let (head, body) = request.into_parts();
-    let name = named(name, query.name.as_deref());
+    let name = named(name, query.name.as_deref())?;
     rights.require(Need::Claim(Action::Write, &name))?;
     let (bytes, reserved) = served.permits.upload(served.uploads.receive(head.version, body)).await?;
     let value = body::value(&head.headers, bytes).await?;
@@ -105,7 +112,7 @@ pub(super) async fn campaign(
         slot: head.extensions.get().cloned(),
         started: Instant::now(),
     }
-    .respond(needs_absence(&head.method, &head.headers)?, reserved)
+    .respond(needs_absence(&head.headers)?, reserved)
     .await
 }
 
@@ -129,15 +136,17 @@ impl Claim {
         let (interval, expiry) = (self.query.keep_alive, self.rights.expiry());
         let cluster = self.served.cluster.clone();
         let slot = self.slot.clone();
+        let subject = self.kind.subject(&self.name);
         let mut request = Box::pin(self.run_if(only_if_free));
         let answer = async move {
             let _reserved = reserved;
-            match (timeout(UNPROBED, &mut request).await, slot) {
+            let answer = match (timeout(UNPROBED, &mut request).await, slot) {
                 (Ok(answer), _) => answer,
                 // A waiter whose machine has died would otherwise get the lock, and hold it for a whole TTL.
                 (Err(_), Some(slot)) => slot.probe_during(request).await,
                 (Err(_), None) => request.await,
-            }
+            };
+            answer.map_err(|problem| problem.naming(&subject))
         };
         match interval {
             Some(interval) => keep_alive::respond(cluster, interval, expiry, answer).await,
@@ -155,7 +164,7 @@ impl Claim {
                 return Err(Problem::invalid("If-None-Match: * cannot be combined with limit: use wait=0s"));
             }
             if self.query.wait.replace(Time(Duration::ZERO)).is_some_and(|wait| !wait.0.is_zero()) {
-                warn("wait", "this parameter has no effect with If-None-Match: *");
+                return Err(Problem::invalid("If-None-Match: * does not wait: omit wait, or the header"));
             }
         }
         match self.run().await {
@@ -165,9 +174,6 @@ impl Claim {
     }
 
     async fn run(mut self) -> Result<Json, Problem> {
-        if !self.queues() && !self.wait().is_zero() {
-            warn("wait", format_args!("below {NO_WAIT:?}, so the request tries once and does not queue"));
-        }
         let permits = &self.served.permits;
         if self.query.steal.0 {
             self.rights.require(Need::Steal)?;
@@ -209,11 +215,10 @@ impl Claim {
         let label = Some(Value::new(&Label::new(self.kind.noun(), &self.rights))?);
         match self.acquire(Through::New { ttl, label }).await {
             Err(Error::LeaseEnded) => Err(ended()),
-            Err(Error::Unsupported { why }) if self.is_counting() => Err(unsupported(why)),
             // A thief may have ended sessions.
             Err(error) if self.query.steal.0 => Err(Problem::of_change(error)),
             answer => {
-                let holding = self.holding(answer?)?;
+                let holding = self.holding(answer?).await?;
                 quota.add(holding.session().id());
                 Ok(granted(holding.token(), holding.detach(), ttl))
             }
@@ -229,13 +234,12 @@ impl Claim {
         authorise(&self.served.cluster, id, &self.rights, self.deadline(), ended).await?;
         let through = Through::Given {
             session: id,
-            ttl: self.query.ttl.map(|_| self.query.ttl()),
+            ttl: self.query.ttl.map(|Time(ttl)| ttl),
             name: self.query.request(id)?,
         };
         let holding = match self.acquire(through).await {
             Err(Error::LeaseEnded) => return Err(ended()),
-            Err(Error::Unsupported { why }) if self.is_counting() => return Err(unsupported(why)),
-            answer => self.holding(answer.map_err(Problem::of_change)?)?,
+            answer => self.holding(answer.map_err(Problem::of_change)?).await?,
         };
         let ttl = holding.session().ttl().unwrap_or_default();
         Ok(granted(holding.token(), holding.detach(), ttl))
@@ -259,10 +263,10 @@ impl Claim {
             .await
     }
 
-    fn holding(&self, answer: Answer) -> Result<Holding, Problem> {
+    async fn holding(&self, answer: Answer) -> Result<Holding, Problem> {
         match answer {
             Answer::Granted(holding) => Ok(holding),
-            Answer::Taken => Err(self.taken()),
+            Answer::Taken => Err(self.taken().await),
             Answer::NameInUse => Err(name_in_use("give each request of a session a new number")),
             Answer::OtherTtl(ttl) => {
                 let why = format!("this session has a TTL of {ttl:?}, which cannot change: omit ttl");
@@ -272,10 +276,8 @@ impl Claim {
     }
 
     fn wait(&self) -> Duration {
-        self.query.wait.map_or(TIMEOUT, |wait| match self.query.keep_alive {
-            Some(_) => clamp("wait", wait.0, Duration::ZERO, LONGEST_KEPT_ALIVE),
-            None => wait.at_most_longest("wait"),
-        })
+        let longest = if self.query.keep_alive.is_some() { LONGEST_KEPT_ALIVE } else { LONGEST };
+        self.query.wait.map_or(TIMEOUT, |Time(wait)| wait.min(longest))
     }
 
     fn is_counting(&self) -> bool {
@@ -287,16 +289,30 @@ impl Claim {
     }
 
     fn deadline(&self) -> Deadline {
-        let timeout = self.query.timeout.map_or(TIMEOUT, |timeout| timeout.at_most_longest("timeout"));
-        Deadline(self.started + if self.queues() { self.wait() } else { timeout })
+        Deadline(self.started + if self.queues() { self.wait() } else { within(self.query.timeout) })
     }
 
-    fn taken(&self) -> Problem {
-        let why = match self.kind {
-            Kind::Lock { .. } => format!("the lock {:?} is already held", self.name),
-            Kind::Election => format!("the election {:?} already has a leader", self.name),
+    async fn taken(&self) -> Problem {
+        let subject = self.kind.subject(&self.name);
+        let rivals = delegated::rivals(&self.served.cluster, self.kind.exclusive(), &self.name);
+        let why = match Box::pin(rivals).await.unwrap_or_default().as_slice() {
+            [] => format!("the {subject} is already held"),
+            [only] => format!("the {subject} is held by {}", holder(only)),
+            [first, others @ ..] => {
+                format!("the {subject} is held by {} and {} more", holder(first), others.len())
+            }
         };
         Problem::new(StatusCode::CONFLICT, "Taken", why)
+    }
+}
+
+/// A holder's session, after its description if that is short.
+fn holder(found: &Found) -> String {
+    let session = found.owner().map_or_else(|| "a session".into(), |id| format!("session {id}"));
+    match (found.cbor().len() <= LONGEST_DESCRIPTION).then(|| Json::from_cbor(found.cbor())) {
+        // This is the value of a holder without a description.
+        None | Some(Json::Bool(true)) => session,
+        Some(description) => format!("{} in {session}", Escaped(&description.to_string())),
     }
 }
 
@@ -346,11 +362,25 @@ async fn release(
     name: String,
     request: Request,
 ) -> Result<StatusCode, Problem> {
-    let query = body::query::<HoldQuery>(request.uri())?.without_limit()?;
-    let name = named(name, query.name.as_deref());
-    rights.require(Need::Claim(Action::Write, &name))?;
+    let query: HoldQuery = body::query(request.uri())?;
+    let name = named(name, query.name.as_deref())?;
+    let released = release_named(served, rights, kind, &name, &query).await;
+    released.map_err(|problem| problem.naming(&kind.subject(&name)))
+}
+
+async fn release_named(
+    served: &Served,
+    rights: &Rights,
+    kind: Kind,
+    name: &str,
+    query: &HoldQuery,
+) -> Result<StatusCode, Problem> {
+    rights.require(Need::Claim(Action::Write, name))?;
     let id = query.session()?.ok_or_else(|| Problem::invalid("missing parameter: ?session=…"))?;
     let (token, deadline) = (query.token.map(Generation), Deadline::after(query.timeout));
+    if token.is_some() && query.is_named() {
+        return Err(Problem::invalid("request already says what to release: omit token"));
+    }
     if !id.has_ttl() {
         return Err(without_ttl(&format!(
             "only its own node can release what it holds: to evict the holder, use DELETE /v1/sessions/{id}"
@@ -359,11 +389,8 @@ async fn release(
     let _permit = served.permits.for_holder()?;
     authorise(&served.cluster, id, rights, deadline, gone).await?;
     if let Some(request) = query.request(id)? {
-        if token.is_some() {
-            warn("token", "this parameter has no effect with request");
-        }
         let released =
-            delegated::release(&served.cluster, kind.exclusive(), &name, id, request, deadline.left()).await;
+            delegated::release(&served.cluster, kind.exclusive(), name, id, request, deadline.left()).await;
         return match released.map_err(Problem::of_change)? {
             Released::Done => Ok(StatusCode::NO_CONTENT),
             Released::NoSession => Err(gone()),
@@ -373,12 +400,12 @@ async fn release(
         };
     }
     let released = match kind {
-        Kind::Lock { .. } => served.cluster.lock(&name).timeout(deadline.left()).release_for(id, token).await,
-        Kind::Election => served.cluster.election(&name).resign_for(id, token).timeout(deadline.left()).await,
+        Kind::Lock { .. } => served.cluster.lock(name).timeout(deadline.left()).release_for(id, token).await,
+        Kind::Election => served.cluster.election(name).resign_for(id, token).timeout(deadline.left()).await,
     };
     if released.map_err(Problem::of_change)? {
         return Ok(StatusCode::NO_CONTENT);
     }
     let with = token.map(|token| format!(" with token {}", token.0)).unwrap_or_default();
-    Err(Problem::absent(format!("this session does not hold the {} {name:?}{with}", kind.noun())))
+    Err(Problem::absent(format!("this session does not hold the {}{with}", kind.subject(name))))
 }

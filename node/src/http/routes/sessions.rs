@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use axum::extract::{Path, Request, State};
-use axum::http::{StatusCode, Uri};
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::recipes::delegated::{
     RequestName, RequestNumber, close_session, evict_session, open_for_claim,
@@ -17,21 +17,22 @@ use super::keep_alive::EVENTS;
 use super::label::{Label, authorise};
 use crate::http::access::{Need, Rights};
 use crate::http::headers::accept;
-use crate::http::headers::warning::clamp;
 use crate::http::problem::Problem;
-use crate::http::{Deadline, Flag, Served, Time, body};
+use crate::http::{Deadline, Flag, LONGEST, Served, Time, Timeout, body};
 use crate::json::ordered::object;
 use crate::json::ordered::objects::millis;
 
-/// The default, minimum and maximum TTL.
+/// The default TTL.
 const USUAL: Duration = Duration::from_secs(10);
+
+/// The least time for opening a session, and the shortest interval between comments.
 const SHORTEST: Duration = Duration::from_secs(1);
-const LONGEST: Duration = Duration::from_secs(3600);
 
 /// A request with a shorter `wait` than this tries once and does not queue.
 pub(super) const NO_WAIT: Duration = Duration::from_secs(1);
 
-/// The parameters for opening a session, and for acquiring or releasing a lock or leadership.
+/// The parameters for opening a session, and for acquiring or releasing a lock or leadership. The OpenAPI
+/// description has already refused those that a route does not take.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct HoldQuery {
@@ -50,7 +51,7 @@ pub(super) struct HoldQuery {
     pub(super) steal: Flag,
     /// The fencing token of the acquisition to release.
     pub(super) token: Option<u64>,
-    pub(super) timeout: Option<Time>,
+    pub(super) timeout: Option<Timeout>,
     /// The name of a request within `session`: a number, or `own`.
     request: Option<String>,
     /// Whether the node renews `session` while the request waits.
@@ -63,28 +64,21 @@ pub(super) struct HoldQuery {
 }
 
 impl HoldQuery {
-    pub(super) fn of_post(uri: &Uri) -> Result<Self, Problem> {
-        let query: Self = body::query(uri)?;
-        match query.token.is_some() || query.timeout.is_some() {
-            true => Err(Problem::invalid("POST takes neither token nor timeout: use wait to limit its time")),
-            false => Ok(query),
-        }
-    }
-
     /// A claim that tries once cannot use `wait` as its time limit, so it takes `timeout`. For one that queues and
     /// prefers events, `timeout` limits the silence.
     pub(super) fn of_claim(request: &Request) -> Result<Self, Problem> {
-        let (uri, headers) = (request.uri(), request.headers());
-        let mut query: Self = body::query(uri)?;
+        let mut query: Self = body::query(request.uri())?;
         let tries_once = query.wait.is_some_and(|Time(wait)| wait < NO_WAIT);
-        let prefers_events = || accept::choose(headers, &["application/json", EVENTS]) == Some(EVENTS);
-        let silence = query.timeout.take_if(|_| !tries_once && prefers_events());
-        query.keep_alive = silence.map(|Time(time)| clamp("timeout", time, SHORTEST, LONGEST));
-        if (tries_once || query.timeout.is_none()) && query.token.is_none() {
-            Ok(query)
-        } else {
-            Self::of_post(uri)
+        let Some(Timeout(silence)) = query.timeout.take_if(|_| !tries_once) else { return Ok(query) };
+        if accept::choose(request.headers(), &["application/json", EVENTS]) != Some(EVENTS) {
+            let why =
+                "timeout needs a wait below 1s, or Accept: text/event-stream: use wait to limit the time";
+            return Err(Problem::invalid(why));
         }
+        if silence < SHORTEST {
+            return Err(Problem::invalid("the timeout of a request that waits must be at least 1s"));
+        }
+        Ok(Self { keep_alive: Some(silence), ..query })
     }
 
     pub(super) fn limit(&self) -> Result<Option<u32>, Problem> {
@@ -99,16 +93,8 @@ impl HoldQuery {
         Err(Problem::invalid(why))
     }
 
-    /// For all but lock requests.
-    pub(super) fn without_limit(self) -> Result<Self, Problem> {
-        match self.limit {
-            Some(_) => Err(Problem::invalid("only a request for a lock takes limit: omit it")),
-            None => Ok(self),
-        }
-    }
-
     pub(super) fn ttl(&self) -> Duration {
-        self.ttl.map_or(USUAL, |Time(ttl)| clamp("ttl", ttl, SHORTEST, LONGEST))
+        self.ttl.map_or(USUAL, |Time(ttl)| ttl)
     }
 
     pub(super) fn session(&self) -> Result<Option<SessionId>, Problem> {
@@ -133,16 +119,20 @@ impl HoldQuery {
         self.renew == Some(Flag(false))
     }
 
+    pub(super) fn is_named(&self) -> bool {
+        self.request.is_some()
+    }
+
     /// Whether it has a parameter that makes sense only with `session`.
     pub(super) fn needs_session(&self) -> bool {
-        self.request.is_some() || self.is_renewed_by_client()
+        self.is_named() || self.is_renewed_by_client()
     }
 }
 
-/// Other parameters only get a warning, because existing clients may send them.
 #[derive(Deserialize)]
-pub(super) struct TimeoutQuery {
-    pub(super) timeout: Option<Time>,
+#[serde(deny_unknown_fields)]
+struct TimeoutQuery {
+    timeout: Option<Timeout>,
 }
 
 /// Opens a session that keys, locks and leaderships can be attached to.
@@ -151,11 +141,11 @@ pub(super) async fn open(
     rights: Rights,
     request: Request,
 ) -> Result<Response, Problem> {
-    let query = HoldQuery::of_post(request.uri())?.without_limit()?;
+    let query: HoldQuery = body::query(request.uri())?;
     rights.require(Need::Sessions)?;
     let _permit = served.permits.for_write()?;
     // `wait=0s` means "do not queue" on the other routes, and opening needs a round of consensus.
-    let wait = query.wait.map(|Time(wait)| Time(clamp("wait", wait, SHORTEST, LONGEST)));
+    let wait = query.wait.map(|Time(wait)| Timeout(wait.clamp(SHORTEST, LONGEST)));
     let (ttl, deadline) = (query.ttl(), Deadline::after(wait));
     served.quota.check(&served.cluster, deadline).await?;
     let label = Label::new("session", &rights);

@@ -7,7 +7,7 @@ use paxoskv_harness::processes::{Cluster, run, write_secret};
 use serde_json::{Value as Json, json};
 use tokio_tungstenite::tungstenite::{ClientRequestBuilder, client};
 
-use crate::http::sessions::session_of;
+use crate::http::sessions::{body_for, session_of};
 
 const BUCKETS: [&str; 3] = ["", "team", "other"];
 const NAMES: [&str; 2] = ["ours/a", "theirs/a"];
@@ -204,12 +204,13 @@ fn every_route_permits_exactly_what_each_pass_covers() {
     let session = admin.open_session(cluster);
     for (bucket, name) in pairs(&BUCKETS, &NAMES) {
         let value = marker(bucket, name);
-        let write =
-            |request: String| admin.ask(cluster, &format!("{request}&session={session}"), value.as_bytes());
-        write(format!("PUT /v1/kv/{name}?bucket={bucket}")).is(200);
+        let write = |request: String, body: &str| {
+            admin.ask(cluster, &format!("{request}&session={session}"), body.as_bytes())
+        };
+        write(format!("PUT /v1/kv/{name}?bucket={bucket}"), &value).is(200);
         if bucket.is_empty() {
-            write(format!("POST /v1/locks/{name}?by={value}")).is(200);
-            write(format!("POST /v1/elections/{name}?wait=1m")).is(200);
+            write(format!("POST /v1/locks/{name}?by={value}"), "").is(200);
+            write(format!("POST /v1/elections/{name}?wait=1m"), &value).is(200);
         }
     }
     let operations = guarded_operations(cluster);
@@ -226,14 +227,14 @@ fn every_route_permits_exactly_what_each_pass_covers() {
     let ours = Holder::new(cluster, true, Some(("", "ours/")));
     ours.ask(cluster, "GET /v1/elections/-?name=ours/a", b"").is(200);
     for request in ["GET /v1/elections/-?name=", "POST /v1/locks/-?name=", "PUT /v1/kv/ours/b?bound_to="] {
-        ours.ask(cluster, &format!("{request}theirs/a"), b"1").is(403);
+        ours.ask(cluster, &format!("{request}theirs/a"), body_for(request)).is(403);
     }
     for request in [
         "PUT /v1/kv/ours/b?bound_to=ours/a&bound_to_bucket=team",
         "POST /v1/locks/ours/a?steal=true",
         "POST /v1/elections/ours/a?steal=true",
     ] {
-        ours.ask(cluster, request, b"1").is(403);
+        ours.ask(cluster, request, body_for(request)).is(403);
     }
     let listed =
         Holder::new(cluster, false, Some(("team", ""))).ask(cluster, "GET /v1/sessions?bucket=team", b"");

@@ -7,6 +7,8 @@ use paxoskv_harness::http::{Answer, ask, ask_with_pause, send, watch};
 use paxoskv_harness::processes::{Cluster, Signal, run, until, write_secret};
 use serde_json::{Value as Json, json};
 
+use super::sessions::body_for;
+
 const NONE: &[(&str, &str)] = &[];
 
 fn kind(kind: &str) -> [(&str, &str); 1] {
@@ -36,7 +38,9 @@ fn a_key_is_put_once_and_read_in_three_forms() {
     let absent = at(1, "GET /v1/kv/bytes", NONE, b"").is(404);
     assert_eq!(absent.header("content-type"), Some("application/problem+json"));
     assert_eq!(absent.json()["code"], "Absent");
-    assert_eq!(at(1, "DELETE /v1/kv/config/theme", NONE, b"").is(409).json()["status"], 409);
+    let permanent = at(1, "DELETE /v1/kv/config/theme", NONE, b"").is(409).json();
+    assert_eq!(permanent["status"], 409);
+    assert!(permanent["detail"].as_str().unwrap().contains(r#"key "config/theme""#), "{permanent}");
     assert_eq!(at(1, "PUT /v1/kv/bytes", NONE, b"2").is(200).json()["generation"], 1);
 
     // An erase that is repeated means the same value as before.
@@ -131,12 +135,19 @@ fn a_client_without_a_node_holds_a_lock_for_as_long_as_it_renews_it() {
     let lock = &locks["locks"][0];
     assert_eq!((&lock["name"], &lock["value"]), (&"printer".into(), &"anna".into()));
     assert!(lock["since"].as_str().unwrap().starts_with("20"), "{lock}");
+    let taken = at(3, "POST /v1/locks/printer?wait=0s").is(409).json();
+    let holder = lock["session"].as_str().unwrap();
+    assert_eq!(taken["detail"], format!(r#"the lock "printer" is held by "anna" in session {holder}"#));
     let sessions = at(3, "GET /v1/sessions").is(200).json();
     let session = sessions["sessions"].as_array().unwrap().iter().find(|of| of["session"] == lock["session"]);
     assert_eq!(session.unwrap()["holds"][0]["lock"], "printer", "{sessions}");
 
     let readers = [1, 2].map(|seat| at(seat, "POST /v1/locks/store?shared=true").is(200).json());
-    assert_eq!(at(3, "POST /v1/locks/store?wait=0s").is(409).json()["code"], "Taken");
+    until("the refusal counts both readers", || {
+        let taken = at(3, "POST /v1/locks/store?wait=0s").is(409).json();
+        assert_eq!(taken["code"], "Taken");
+        taken["detail"].as_str()?.ends_with(" and 1 more").then_some(())
+    });
     for (seat, reader) in [1, 2].into_iter().zip(&readers) {
         let session = reader["session"].as_str().unwrap();
         assert_eq!(at(seat, &format!("DELETE /v1/locks/store?session={session}")).is(204).status, 204);
@@ -231,7 +242,7 @@ fn a_pass_permits_what_it_says_and_nothing_else() {
         "GET /metrics",
     ];
     for request in forbidden {
-        let answer = at(Some(&reads), request, b"1");
+        let answer = at(Some(&reads), request, body_for(request));
         assert_eq!(answer.status, 403, "{request}: {answer:?}");
     }
     // Whoever sees a lock does not have it.
@@ -299,6 +310,9 @@ fn a_node_describes_what_it_serves_and_how_it_is() {
     assert_eq!(at(&cluster, "GET /healthz", NONE).is(200).status, 200);
     let late = at(&cluster, "GET /v1/kv/x?timeout=300ms", NONE).is(503);
     assert_eq!((late.json()["code"].as_str(), late.header("retry-after")), (Some("NoQuorum"), Some("1")));
+    assert!(late.json()["detail"].as_str().unwrap().contains(r#""x""#), "{late:?}");
+    let waiting = watch(&cluster.address(1), "GET /v1/watch", NONE);
+    assert_eq!(waiting.head.header("paxoskv-quorum"), Some("false"));
 }
 
 /// Any page can have its own name point to a node, and then asks as if it came from there.

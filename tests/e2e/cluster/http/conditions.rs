@@ -3,6 +3,8 @@
 use paxoskv_harness::http::ask;
 use paxoskv_harness::processes::Cluster;
 
+use super::sessions::body_for;
+
 #[test]
 fn preconditions_follow_rfc_9110() {
     let cluster = Cluster::up(&[]);
@@ -34,7 +36,7 @@ fn preconditions_follow_rfc_9110() {
         ("PUT /v1/kv/once", "", "*", 200, ""),
         ("PUT /v1/kv/once", "", "*", 412, ""),
         ("POST /v1/locks/a?ttl=1h", "", "*", 200, ""),
-        ("POST /v1/locks/a?wait=1h", "", "*", 412, "Taken"),
+        ("POST /v1/locks/a", "", "*", 412, "Taken"),
         ("DELETE /v1/locks/a", "", "*", 412, "never"),
         ("GET /v1/elections/a", "", "*", 404, ""),
         ("POST /v1/elections/a?ttl=1h", "", "*", 200, ""),
@@ -48,8 +50,7 @@ fn preconditions_follow_rfc_9110() {
         let tags = [if_match, if_none_match].map(|tags| tags.replace('\'', "\""));
         let mut headers = vec![("if-match", &*tags[0]), ("if-none-match", &*tags[1])];
         headers.retain(|(_, tags)| !tags.is_empty());
-        let value: &[u8] = if request.starts_with('P') { b"1" } else { b"" };
-        let answer = ask(&cluster.address(1), request, &headers, value);
+        let answer = ask(&cluster.address(1), request, &headers, body_for(request));
         let body = String::from_utf8_lossy(&answer.body);
         assert!(
             answer.status == status && body.contains(text),

@@ -1,4 +1,4 @@
-//! Every parameter, header and body field of a request takes effect, or is refused or warned about by name.
+//! Every parameter, header and body of a request takes effect, or is refused by name.
 
 use std::collections::BTreeSet;
 
@@ -8,74 +8,103 @@ use paxoskv_harness::processes::Cluster;
 use crate::http::access::Operation;
 use crate::http::sessions::{at, session_of};
 
-/// The inputs that the response's warnings name.
-fn warned(answer: &Answer) -> Vec<String> {
-    let lines = answer.headers.get_all("paxoskv-warning").iter();
-    let texts = lines.map(|line| serde_json::from_slice::<String>(line.as_bytes()).unwrap());
-    texts.map(|text| text.split_once(": ").unwrap().0.to_owned()).collect()
+#[track_caller]
+fn assert_refused(answer: &Answer, request: &str, words: &str) {
+    assert!([400, 415].contains(&answer.status), "{request} ignores {words}: {answer:?}");
+    assert!(answer.json()["detail"].as_str().unwrap().contains(words), "{request}, {words}: {answer:?}");
 }
 
 #[test]
-fn every_route_names_input_that_it_does_not_take() {
+fn every_route_refuses_input_that_it_does_not_take() {
     let cluster = Cluster::up(&[]);
-    let operations = Operation::all(&cluster.address(1));
+    let mut operations = Operation::all(&cluster.address(1));
+    for probe in ["GET /healthz", "GET /readyz"] {
+        ask(&cluster.address(1), &format!("{probe}?monitor=1"), &[("if-match", "*")], b"").is(200);
+        operations.retain(|operation| operation.route != probe);
+    }
     let all = |place| operations.iter().flat_map(move |operation| operation.parameters(place));
-    let mut count = 0;
     for operation in &operations {
-        let mut names = |name: &str, query: &str, headers: &[(&str, &str)], body: &[u8]| {
-            count += 1;
-            let request = operation.request(&format!("n{count}"), "none", query);
-            let answer = send(&cluster.address(1), &request, headers, body).response().head;
-            assert!(warned(&answer).contains(&name.to_lowercase()), "{request} ignores {name}: {answer:?}");
+        let refuses = |words: &str, query: &str, headers: &[(&str, &str)], body: &[u8]| {
+            let request = operation.request("n", "none", query);
+            let response = send(&cluster.address(1), &request, headers, body).response();
+            // A watch that was accepted has no end.
+            assert_ne!(response.head.status, 200, "{request} ignores {words}");
+            assert_refused(&response.read_to_end(), &request, words);
         };
         for name in BTreeSet::from_iter(all("query").chain(["misspelt"])) {
             if !operation.parameters("query").contains(&name) {
-                names(name, &format!("{name}=true"), &[], operation.body());
+                refuses(&format!("{name:?}"), &format!("{name}=true"), &[], operation.body());
             }
         }
-        let standard = ["If-Unmodified-Since", "Range", "Content-Encoding", "Paxoskv-Ttl"];
-        for name in BTreeSet::from_iter(all("header").chain(standard)) {
+        let others =
+            ["If-Unmodified-Since", "Content-Range", "Content-Encoding", "Idempotency-Key", "Paxoskv-Ttl"];
+        for name in BTreeSet::from_iter(all("header").chain(others)) {
             if !operation.parameters("header").contains(&name) && name != "If-None-Match" {
-                names(name, "", &[(name, "*")], operation.body());
+                refuses(&name.to_lowercase(), "", &[(name, "*")], operation.body());
             }
         }
         if operation.body().is_empty() {
-            for (name, body) in [("ttl", r#"{"ttl":"1m"}"#), ("wait", "ttl=1m&wait=1s"), ("body", "anna")] {
-                names(name, "", &[], body.as_bytes());
+            for body in [r#"{"ttl":"1m"}"#, "ttl=1m&wait=1s", "anna"] {
+                refuses("takes no body", "", &[], body.as_bytes());
             }
         }
     }
-    let many: Vec<_> = (0..40).map(|n| format!("{n}%0D%0A%22%5C%C3%A9{}", "x".repeat(100))).collect();
-    let warnings = warned(&at(&cluster, 1, &format!("GET /healthz?{}", many.join("&"))).is(200));
-    assert_eq!((warnings.len(), warnings[0].len()), (13, 40));
+    for list in ["keys", "locks", "elections"] {
+        assert_eq!(at(&cluster, 1, &format!("GET /v1/{list}")).is(200).json()[list], serde_json::json!([]));
+    }
 }
 
 #[test]
-fn adjusted_input_gets_a_warning_and_exact_input_none() {
+fn input_is_honoured_or_refused() {
     let cluster = Cluster::up(&[]);
-    for (request, body, expected) in [
-        ("POST /v1/sessions?ttl=10ms", "", "ttl"),
-        ("POST /v1/sessions?ttl=1h&wait=2h", "", "wait"),
-        ("POST /v1/locks/a?ttl=2h", "", "ttl"),
-        ("POST /v1/locks/b?wait=2h", "", "wait"),
-        ("POST /v1/locks/c?wait=500ms", "", "wait"),
-        ("POST /v1/locks/d?name=e", "", "name"),
-        ("POST /v1/locks/f?by=%FF", "", "by"),
-        ("POST /v1/locks/g?wait=0s&ttl=1h&by=me&shared", "", ""),
-        ("POST /v1/elections/a?shared=true&by=me", "1", "shared by"),
-        ("GET /v1/keys?limit=0", "", "limit"),
-        ("GET /v1/keys?limit=1001&timeout=2h", "", "limit timeout"),
-        ("PUT /v1/kv/a?set&mutable=false&erasable=0", "1", "mutable erasable"),
-        ("PUT /v1/kv/b?erasable=false&wait=1m", "1.5\n", ""),
-        ("PUT /v1/kv/c", "1.10", "body"),
-        ("PUT /v1/kv/large", &format!("[{}1.10]", "1,".repeat(5_000)), "body"),
-        ("PUT /v1/kv/d", r#"{"a":1,}"#, "body"),
-        ("PUT /v1/kv/e", "// comment\n[1]", "body"),
-        ("PUT /v1/kv/12345e6", "1", "key"),
+    let one = &cluster.address(1);
+    let session = session_of(&at(&cluster, 1, "POST /v1/sessions?ttl=1h"));
+    for (request, body, words) in [
+        ("POST /v1/sessions?ttl=10ms", "", "24 hours"),
+        ("POST /v1/sessions?ttl=25h&claim", "", "24 hours"),
+        ("POST /v1/locks/a?ttl=25h", "", "24 hours"),
+        ("POST /v1/elections/a?ttl=999ms", "1", "24 hours"),
+        ("POST /v1/locks/a?name=b", "", "name"),
+        ("POST /v1/locks/a?by=%FF", "", "UTF-8"),
+        (&format!("DELETE /v1/locks/a?session={session}&request=0&token=0"), "", "token"),
+        ("GET /v1/keys?timeout=2h", "", "timeout"),
+        ("GET /v1/locks?timeout=soon", "", "timeout"),
+        ("PUT /v1/kv/a?set&mutable=false", "1", "mutable"),
+        ("PUT /v1/kv/a?mutable&erasable=0", "1", "erasable"),
+        ("PUT /v1/kv/a?bound_to_bucket=b", "1", "bound_to"),
+        ("PUT /v1/kv/a", "1.10", "Content-Type"),
+        ("PUT /v1/kv/a", r#"{"a":1,}"#, "Content-Type"),
+        ("PUT /v1/kv/a", &format!("[{}]", "1,".repeat(5_000)), "Content-Type"),
+        ("POST /v1/elections/a", "// comment\n[1]", "Content-Type"),
+        ("PUT /v1/kv/12345e6", "1", "double quotes"),
+        ("PUT /v1/kv/a?bound_to=1.10", "1", "double quotes"),
+        ("GET /v1/watch/1.10", "", "double quotes"),
     ] {
-        let answer = ask(&cluster.address(1), request, &[], body.as_bytes());
-        assert_eq!((answer.status / 100, &*warned(&answer).join(" ")), (2, expected), "{request}");
+        assert_refused(&ask(one, request, &[], body.as_bytes()), request, words);
     }
+    for (request, headers) in [
+        ("GET /v1/kv/a", &[("if-match", "0.0")][..]),
+        ("GET /v1/watch/a", &[("last-event-id", "?")]),
+        ("GET /v1/kv/a", &[("authorization", "Bearer a"), ("authorization", "Bearer b")]),
+        ("POST /v1/locks/a?wait=1h", &[("if-none-match", "*")]),
+        ("POST /v1/locks/a?wait=1h&timeout=10ms", &[("accept", "text/event-stream")]),
+    ] {
+        assert_eq!(send(one, request, headers, b"").response().head.status, 400, "{request} {headers:?}");
+    }
+    at(&cluster, 1, "GET /v1/kv/a").is(404);
+    for (request, body) in [
+        ("POST /v1/sessions?wait=2h", "{}"),
+        ("POST /v1/locks/a?wait=2h", "null"),
+        ("POST /v1/locks/b?wait=500ms", ""),
+        ("GET /v1/keys?limit=0&after=", ""),
+        ("GET /v1/keys?limit=1001&after=1.10", ""),
+        ("PUT /v1/kv/a?erasable=false&wait=1m", "1.5\n"),
+        ("PUT /v1/kv/%5Bdraft%5D", "[1.10]"),
+        ("PUT /v1/kv/0.000001", "{user}:7"),
+    ] {
+        assert_eq!(ask(one, request, &[("range", "bytes=0-")], body.as_bytes()).status / 100, 2, "{request}");
+    }
+    assert_eq!(at(&cluster, 1, "POST /v1/locks/long?ttl=24h").is(200).json()["ttl_ms"], 86_400_000);
 }
 
 #[test]
@@ -83,22 +112,21 @@ fn media_types_follow_rfc_9110() {
     let cluster = Cluster::up(&[]);
     let one = &cluster.address(1);
     at(&cluster, 1, "PUT /v1/kv/number").is(200);
-    for (accept, kind, warning) in [
-        ("application/cbor;q=0, application/json", "json", ""),
-        ("application/cbor;q=0.9, application/json", "json", ""),
-        ("application/cbor, application/json", "cbor", ""),
-        ("application/json;q=0, */*", "cbor", ""),
-        ("Application/CBOR; v=1", "cbor", ""),
-        ("application/json; charset=utf-8", "json", ""),
-        (r#"text/html;a="b,application/cbor,", application/*;q=0.1"#, "json", ""),
-        ("application/octet-stream, application/json;q=0.5", "json", ""),
-        ("application/octet-stream", "problem+json", ""),
-        ("*, application/cbor", "cbor", "accept"),
-        ("text/html", "json", "accept"),
+    for (accept, kind) in [
+        ("application/cbor;q=0, application/json", "json"),
+        ("application/cbor;q=0.9, application/json", "json"),
+        ("application/cbor, application/json", "cbor"),
+        ("application/json;q=0, */*", "cbor"),
+        ("Application/CBOR; v=1", "cbor"),
+        ("application/json; charset=utf-8", "json"),
+        (r#"text/html;a="b,application/cbor,", application/*;q=0.1"#, "json"),
+        ("application/octet-stream, application/json;q=0.5", "json"),
+        ("application/octet-stream", "problem+json"),
+        ("*, application/cbor", "cbor"),
+        ("text/html", "json"),
     ] {
         let answer = ask(one, "GET /v1/kv/number", &[("accept", accept)], b"");
         assert_eq!(answer.header("content-type").unwrap(), format!("application/{kind}"), "{accept}");
-        assert_eq!(warned(&answer).concat(), warning, "{accept}");
     }
     let lines = [("accept", "text/html"), ("accept", "application/cbor")];
     assert_eq!(ask(one, "GET /v1/kv/number", &lines, b"").body, [1]);
@@ -106,15 +134,9 @@ fn media_types_follow_rfc_9110() {
         ask(one, request, &[("accept", "application/json;q=0")], b"1").is(406);
     }
     at(&cluster, 1, "GET /v1/kv/refused").is(404);
-    for (kind, warning) in [
-        (r#"Text/Plain ; Charset="UTF-8""#, ""),
-        ("text/plain; charset=utf-16", "content-type"),
-        ("text/plain; utf-8", "content-type"),
-    ] {
-        let answer = ask(one, "PUT /v1/kv/text?set", &[("content-type", kind)], b"1.10").is(200);
-        assert_eq!((answer.json()["value"].as_str(), &*warned(&answer).concat()), (Some("1.10"), warning));
-    }
-    assert_eq!(warned(&ask(one, "GET /v1/status", &[("authorization", "Bearer a")], b"")), ["authorization"]);
+    let set = |kind| ask(one, "PUT /v1/kv/text?set", &[("content-type", kind)], b"1.10");
+    assert_eq!(set(r#"Text/Plain ; Charset="UTF-8""#).is(200).json()["value"], "1.10");
+    set("text/plain; charset=utf-16").is(415);
     assert!(at(&cluster, 1, "POST /v1/status").is(405).header("allow").unwrap().contains("GET"));
 }
 
@@ -130,7 +152,6 @@ fn a_truncated_list_says_so_and_a_prefix_reaches_the_rest() {
             let answer = at(&cluster, 1, &format!("GET /v1/{list}{query}")).is(200);
             let body = answer.json();
             assert_eq!((body[list].as_array().unwrap().len(), body["more"].as_bool()), (count, Some(more)));
-            assert_eq!(warned(&answer) == ["prefix"], more);
         }
     }
 }
@@ -150,7 +171,7 @@ fn a_request_for_another_cluster_has_no_effect() {
     let [ours, theirs] = [(); 2].map(|()| Cluster::up(&[]));
     let written = at(&ours, 1, "PUT /v1/kv/a").is(200);
     let meant = [("paxoskv-cluster-id", written.header("paxoskv-cluster-id").unwrap())];
-    assert_eq!(warned(&ask(&ours.address(2), "PUT /v1/kv/b", &meant, b"1").is(200)).concat(), "");
+    ask(&ours.address(2), "PUT /v1/kv/b", &meant, b"1").is(200);
     assert_eq!(ask(&theirs.address(1), "PUT /v1/kv/b", &meant, b"1").is(409).json()["code"], "Refused");
     assert_ne!(at(&theirs, 1, "GET /v1/kv/b").is(404).header(meant[0].0).unwrap(), meant[0].1);
 }

@@ -18,7 +18,7 @@ fn survives_a_request(connection: &mut Connection) -> bool {
 }
 
 #[test]
-fn requests_share_a_connection_but_no_rights_or_warnings() {
+fn requests_share_a_connection_but_no_rights() {
     let cluster = Cluster::default();
     let secret = cluster.folder().join("secret").display().to_string();
     write_secret(&secret, "a secret for the tests of keep-alive");
@@ -26,10 +26,9 @@ fn requests_share_a_connection_but_no_rights_or_warnings() {
     let pass = run(&["ticket", "--secret-file", &secret, "--for", "1h"]).done();
     let (pass, mut connection) = (format!("Bearer {}", pass.line()), Connection::to(&cluster.address(1)));
     let authorized = [("authorization", pass.as_str())];
-    let put = connection.ask("PUT /v1/kv/k", &authorized, b"1.10").is(200);
-    assert!(put.header("paxoskv-warning").is_some());
+    connection.ask("PUT /v1/kv/k", &authorized, b"1").is(200);
     connection.ask("GET /v1/kv/k", &[], b"").is(401);
-    assert_eq!(connection.ask("GET /v1/kv/k", &authorized, b"").is(200).header("paxoskv-warning"), None);
+    connection.ask("GET /v1/kv/k", &authorized, b"").is(200);
     // The idle connection times out.
     connection.closed();
 }

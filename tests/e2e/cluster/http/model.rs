@@ -83,10 +83,9 @@ impl Run<'_> {
         let steals =
             !is_shared && self.random.u8(..8) == 0 && holds.iter().all(|hold| Some(hold.session) != given);
         let through = given.map_or("ttl=1h".into(), |session| format!("session={}", self.ids[session]));
-        let request = format!(
-            "POST /v1/{}{}?wait=0s&{through}&shared={is_shared}&steal={steals}",
-            CLAIMS[claim], self.seed
-        );
+        let mode = if is_shared { "&shared=true" } else { "" };
+        let request =
+            format!("POST /v1/{}{}?wait=0s&{through}{mode}&steal={steals}", CLAIMS[claim], self.seed);
         if given.is_some_and(|session| !self.model.is_open[session]) {
             return assert_eq!(self.send(&request, 409).json()["code"], "LeaseEnded");
         }

@@ -6,6 +6,8 @@ use paxoskv_harness::http::{Answer, ask, watch};
 use paxoskv_harness::processes::Cluster;
 use serde_json::json;
 
+use super::sessions::body_for;
+
 fn plain(address: &str, request: &str, body: &str) -> Answer {
     ask(address, request, &[], body.as_bytes())
 }
@@ -122,9 +124,9 @@ fn other_origins_can_use_tags_and_nothing_is_cached() {
         assert!(preflight.header("access-control-allow-headers").unwrap().contains(header), "{header}");
     }
     for (request, status) in [("GET /v1/kv/k", 404), ("PUT /v1/kv/k?set", 200), ("GET /v1/kv/k", 200)] {
-        let answer = ask(one, request, &[origin], b"1").is(status);
+        let answer = ask(one, request, &[origin], body_for(request)).is(status);
         assert_eq!(answer.header("cache-control"), Some("no-store"));
-        for header in ["etag", "paxoskv-warning", "paxoskv-cluster-id"] {
+        for header in ["etag", "paxoskv-cluster-id"] {
             assert!(answer.header("access-control-expose-headers").unwrap().contains(header), "{header}");
         }
     }

@@ -5,8 +5,13 @@ use paxoskv_harness::processes::{Cluster, Signal, run, until, write_secret};
 
 /// Sends a request, with a body if it needs one.
 pub(crate) fn at(cluster: &Cluster, seat: u8, request: &str) -> Answer {
+    ask(&cluster.address(seat), request, &[], body_for(request))
+}
+
+/// A value if the request needs one, and otherwise no body.
+pub(crate) fn body_for(request: &str) -> &'static [u8] {
     let has_value = request.starts_with("PUT /v1/kv") || request.starts_with("POST /v1/elections");
-    ask(&cluster.address(seat), request, &[], if has_value { b"1" } else { b"" })
+    if has_value { b"1" } else { b"" }
 }
 
 #[track_caller]
@@ -145,7 +150,7 @@ fn every_node_checks_the_scope_of_a_pass() {
         format!("Bearer {}", run(&arguments).done().line())
     });
     let at = |seat, pass: &str, request: &str| {
-        ask(&cluster.address(seat), request, &[("authorization", pass)], b"1")
+        ask(&cluster.address(seat), request, &[("authorization", pass)], body_for(request))
     };
     for (opener, user) in
         [("sessions", same), ("locks/a/0", same), ("elections/a/0", same), ("sessions", all)]
@@ -172,7 +177,8 @@ fn every_node_checks_the_scope_of_a_pass() {
         }
         for method in ["PUT", "DELETE"] {
             let headers = [("authorization", pass.as_str()), ("if-match", "*")];
-            ask(&cluster.address(2), &format!("{method} /v1/kv/{key}"), &headers, b"1").is(status);
+            let request = format!("{method} /v1/kv/{key}");
+            ask(&cluster.address(2), &request, &headers, body_for(&request)).is(status);
         }
     }
     let without_ttl = format!("DELETE /v1/sessions/{}.1.0", "ab".repeat(16));

@@ -12,10 +12,9 @@ use paxoskv_transport_ws::Slot;
 use serde::Deserialize;
 use tokio::task::JoinSet;
 
-use super::feed::{Event, Feed, Subject, is_id, state_text};
+use super::feed::{Event, Feed, Subject, state_text};
 use super::{HEARTBEAT, LINGER};
 use crate::http::access::Rights;
-use crate::http::headers::warning::warn;
 use crate::http::problem::Problem;
 use crate::http::texts::{Format, Texts};
 use crate::http::{LAST_EVENT, Served, body};
@@ -68,10 +67,8 @@ fn respond(
     subject: Subject<'_>,
     headers: &HeaderMap,
 ) -> Result<Response, Problem> {
-    let last = headers.get(LAST_EVENT).map(|last| last.to_str().unwrap_or_default());
-    if last.is_some_and(|last| !is_id(last)) {
-        warn("last-event-id", "not an event's ID, so the watch starts with the current state");
-    }
+    let last = headers.get(LAST_EVENT).filter(|last| !last.is_empty());
+    let last = last.map(|last| last.to_str().unwrap_or_default());
     let Feed { has_quorum, events } = Feed::open(served, rights, bucket, subject, last)?;
     let held = (served.permits.for_socket()?, close_after_expiry(slot, rights));
     let texts = stream::unfold((events, Arc::clone(served), held), |(mut events, served, held)| async move {
@@ -115,9 +112,8 @@ async fn text(texts: &Texts, event: Event) -> Bytes {
             })
             .await;
         }
-        // Older clients take every line that starts with "data: " for a state, so these omit the optional space.
-        Event::Notice(name, data) => format!("event: {name}\ndata:{data}\n\n"),
-        Event::Quorum(has_quorum) => format!("event: quorum\ndata:{{\"quorum\":{has_quorum}}}\n\n"),
+        Event::Notice(name, data) => format!("event: {name}\ndata: {data}\n\n"),
+        Event::Quorum(has_quorum) => format!("event: quorum\ndata: {{\"quorum\":{has_quorum}}}\n\n"),
         Event::Failed(error) => {
             format!("event: error\ndata: {}\n\n", error.to_string().replace(['\r', '\n'], " "))
         }
@@ -154,7 +150,7 @@ mod tests {
         let mut response = request.header("last-event-id", "0").send().await.unwrap();
         let mut text = String::new();
         let is_event = |line: &&str| {
-            line.starts_with("data: ") || line.starts_with("event: ") && !line.contains("quorum")
+            line.starts_with(r#"data: {"key""#) || line.starts_with("event: ") && !line.contains("quorum")
         };
         while !text.ends_with('\n') || text.lines().filter(is_event).count() < 3 {
             text += str::from_utf8(&response.chunk().await.unwrap().unwrap()).unwrap();

@@ -87,6 +87,11 @@ impl Feed {
         subject: Subject<'_>,
         last: Option<&str>,
     ) -> Result<Self, Problem> {
+        if last.is_some_and(|last| !is_id(last)) {
+            return Err(Problem::invalid(
+                "Last-Event-ID or last is not an event's ID: omit it to start again",
+            ));
+        }
         let states = match subject {
             Subject::Key(typed, from) => {
                 let states = served.cluster.watch(rights.key(Action::Read, bucket, typed)?).bucket(bucket);
@@ -146,7 +151,7 @@ fn id(state: &State) -> String {
     }
 }
 
-pub(super) fn is_id(text: &str) -> bool {
+fn is_id(text: &str) -> bool {
     let (generation, revision) =
         text.split_once('.').unwrap_or((text.strip_suffix('-').unwrap_or(text), "0"));
     [generation, revision].iter().all(|number| number.parse::<u64>().is_ok())

@@ -16,7 +16,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval_at};
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::handshake::server::create_response_with_body;
 
-use super::feed::{Event, Feed, Subject, is_id, state_text};
+use super::feed::{Event, Feed, Subject, state_text};
 use super::wire::Wire;
 use super::{HEARTBEAT, SILENCE};
 use crate::http::Served;
@@ -140,9 +140,6 @@ impl Watches {
         let watch = command.watch;
         self.cancel(watch);
         let subject = match command {
-            Command { last: Some(last), .. } if !is_id(last) => {
-                return Err(Problem::invalid("last is not an event's ID"));
-            }
             Command { key: Some(key), prefix: None, cancel: false, .. } => Subject::Key(key, 0),
             Command { key: None, prefix: Some(prefix), cancel: false, .. } => Subject::Prefix(prefix),
             Command { key: None, prefix: None, bucket: None, last: None, cancel: true, .. } => return Ok(()),
