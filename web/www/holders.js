@@ -8,7 +8,7 @@ import { show } from "./value.js";
 /**
  * @typedef {{ name: unknown, value: unknown, token: number, session: string | null, since?: string }} Entry
  * @typedef {Entry & { mode?: string, limit?: number, waiters?: number }} Held
- * @typedef {{ locks?: Held[], elections?: Held[], more: boolean, stale?: boolean }} Listing
+ * @typedef {{ locks?: Held[], elections?: Held[], more: boolean, isLocal?: boolean }} Listing
  */
 
 /** The maximum number of rows, and of characters in a name or a holder's description. */
@@ -20,19 +20,14 @@ const HOLDERS_PER_POLL = 1000;
 
 export class Holders {
   #cluster;
-  #lacksQuorum;
   #prefix = /** @type {HTMLInputElement} */ ($("holders-prefix"));
   /** Counts the requests, so that a late response does not replace a newer one. */
   #requests = 0;
   #pollsToSkip = 0;
 
-  /**
-   * @param {import("./node_cluster.js").NodeCluster} cluster
-   * @param {() => boolean} lacksQuorum
-   */
-  constructor(cluster, lacksQuorum) {
+  /** @param {import("./node_cluster.js").NodeCluster} cluster */
+  constructor(cluster) {
     this.#cluster = cluster;
-    this.#lacksQuorum = lacksQuorum;
   }
 
   /** @param {AbortSignal} signal Ends the polling. */
@@ -45,13 +40,13 @@ export class Holders {
   }
 
   async #refresh() {
-    const [request, prefix, isLocal] = [++this.#requests, this.#prefix.value, this.#lacksQuorum()];
-    const query = { prefix, local: String(isLocal), timeout: "5s" };
+    const [request, prefix] = [++this.#requests, this.#prefix.value];
+    const list = (/** @type {string} */ path) => this.#cluster.list(path, { prefix });
     try {
       /** @type {Listing[]} */
-      const listings = await Promise.all(["v1/locks", "v1/elections"].map((path) => this.#cluster.read(path, query)));
+      const listings = await Promise.all(["v1/locks", "v1/elections"].map(list));
       if (request !== this.#requests) return;
-      const count = draw(listings, prefix, isLocal || listings.some(({ stale }) => stale));
+      const count = draw(listings, prefix, listings.some(({ isLocal }) => isLocal));
       this.#pollsToSkip = Math.floor(count / HOLDERS_PER_POLL);
     } catch (error) {
       if (request === this.#requests) drawFailure(error);

@@ -20,6 +20,8 @@ export class Keys {
   #watching = new AbortController();
   #rows = new Map();
   #live = 0;
+  /** Whether the rows are from a node without a quorum, for which a watch would wait. */
+  #isLocal = false;
   #calling = null;
   /** The key last picked from the table, with its text. Some keys, such as bytes, cannot be typed. */
   #picked = null;
@@ -79,6 +81,11 @@ export class Keys {
     this.#count();
   }
 
+  /** Lists the keys again if a node's quorum has come or gone. */
+  followQuorum() {
+    if (this.#cluster && this.#isLocal !== this.#cluster.lacksQuorum) this.#list();
+  }
+
   #key() {
     return this.#picked?.text === $("key").value ? this.#picked.key : parse($("key").value).value;
   }
@@ -95,12 +102,15 @@ export class Keys {
     this.#rows.clear();
     this.#ownerless = [];
     this.#live = 0;
+    this.#isLocal = this.#cluster.lacksQuorum === true;
     $("keys-body").replaceChildren();
     this.#count();
     const since = performance.now();
     try {
-      const changes = this.#cluster.watchPrefix($("prefix").value, { bucket: this.#bucket() });
-      await each(changes, signal, (state) => this.#update(state, performance.now() - since < 400));
+      const [prefix, bucket, local] = [$("prefix").value, this.#bucket(), this.#isLocal];
+      const cluster = this.#cluster;
+      const states = local ? cluster.keys(prefix, { bucket, local }) : cluster.watchPrefix(prefix, { bucket });
+      await each(states, signal, (state) => this.#update(state, local || performance.now() - since < 400));
     } catch (error) {
       if (!signal.aborted) showError("List keys", error);
     }
@@ -223,7 +233,8 @@ export class Keys {
     const buzzer = $("buzzer-key");
     buzzer.hidden = Boolean(bucket || $("prefix").value);
     const live = this.#live + (buzzer.hidden ? 0 : buzzer.childElementCount);
-    setText($("keys-count"), `${live || "No"} ${live === 1 ? "key" : "keys"}${where}${full}`);
+    const outdated = this.#isLocal ? ", which may be outdated without a quorum" : "";
+    setText($("keys-count"), `${live || "No"} ${live === 1 ? "key" : "keys"}${where}${full}${outdated}`);
   }
 
   /** Logs a change. A burst becomes a few lines and a number. */

@@ -3,7 +3,6 @@
 import { connect } from "../js/http.js";
 
 /**
- * @typedef {import("../js/http.js").Client} Client
  * @typedef {import("../js/http.js").Session} Session
  * @typedef {Omit<import("../js/http.js").WriteOptions, "session"> & { session?: Promise<Session> }} WriteOptions
  */
@@ -18,19 +17,21 @@ export class NodeCluster {
   /** A proxy may serve the node under a sub-path. */
   #base = new URL(".", location.href).href;
   #client;
-  #untyped;
   #pass;
   /** @type {Session | undefined} */
   ownSession;
+  /** Whether the node's latest status says that it has no quorum. */
+  lacksQuorum = false;
 
   /** @param {string | undefined} pass */
   constructor(pass) {
-    const client = connect(this.#base, { pass, typed: true });
+    const client = connect(this.#base, { pass });
     this.#client = client;
-    this.#untyped = connect(this.#base, { pass });
     this.#pass = pass;
     this.get = client.get.bind(client);
+    this.swap = client.swap.bind(client);
     this.erase = client.erase.bind(client);
+    this.keys = client.keys.bind(client);
     this.lock = client.lock.bind(client);
     this.watch = client.watch.bind(client);
     this.watchPrefix = client.watchPrefix.bind(client);
@@ -45,10 +46,6 @@ export class NodeCluster {
   put = this.#create.bind(this, "put");
   set = this.#create.bind(this, "set");
 
-  /** @type {(key: unknown, version: string, value: unknown, options: object) => Promise<unknown>} */
-  swap = (key, version, value, options) =>
-    this.#write([key, value], (client, [key, value]) => client.swap(key, version, value, options));
-
   /**
    * @param {"put" | "set"} method
    * @param {unknown} key
@@ -57,29 +54,7 @@ export class NodeCluster {
    */
   async #create(method, key, value, options) {
     const session = await options.session;
-    return this.#write([key, value], (client, [key, value]) => client[method](key, value, { ...options, session }));
-  }
-
-  /**
-   * Writes long integers as the CLI does. The typed client would store bignums, which JSON shows as escapes.
-   *
-   * @param {unknown[]} entry The key and the value.
-   * @param {(client: Client, entry: unknown[]) => Promise<{ won: boolean } | undefined>} write
-   */
-  async #write(entry, write) {
-    let [hasLong, isJson] = [false, true];
-    /** @type {(item: unknown) => unknown} */
-    const exact = (item) => {
-      hasLong ||= typeof item === "bigint";
-      if (typeof item === "bigint") return Object(JSON).rawJSON(String(item));
-      if (Array.isArray(item)) return item.map(exact);
-      if (typeof item !== "object" || item === null) return item;
-      isJson &&= Object.getPrototypeOf(item) === Object.prototype;
-      return Object.fromEntries(Object.entries(item).map(([name, member]) => [name, exact(member)]));
-    };
-    const json = entry.map(exact);
-    const chosen = await (hasLong && isJson ? write(this.#untyped, json) : write(this.#client, entry));
-    return chosen?.won ? { ...chosen, value: entry[1] } : chosen;
+    return this.#client[method](key, value, { ...options, session });
   }
 
   /**
@@ -88,7 +63,7 @@ export class NodeCluster {
    */
   async owner(key, { bucket = "" }) {
     if (typeof key !== "string") throw new Error("only a text key can be looked up in a listing");
-    const [first] = (await this.read("v1/keys", { bucket, prefix: key, limit: "1" })).keys;
+    const [first] = (await this.list("v1/keys", { bucket, prefix: key, limit: "1" })).keys;
     return first?.key === key ? first.owner : undefined;
   }
 
@@ -96,6 +71,22 @@ export class NodeCluster {
   election(name) {
     const election = this.#client.election(name);
     return { campaign: election.campaign.bind(election), observe: () => leaders(this, name) };
+  }
+
+  /**
+   * Gets a listing. Without a quorum it asks for what this node has learned, and sets `isLocal`.
+   *
+   * @param {string} path
+   * @param {Record<string, string>} query
+   */
+  async list(path, query) {
+    try {
+      if (!this.lacksQuorum) return await this.read(path, { ...query, timeout: "5s" });
+    } catch (error) {
+      // The status can be outdated, and some passes cannot read it.
+      if (Object(error).status !== 503) throw error;
+    }
+    return { ...(await this.read(path, { ...query, local: "true" })), isLocal: true };
   }
 
   /**

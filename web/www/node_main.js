@@ -31,7 +31,7 @@ run();
 async function run() {
   await refresh();
   if (access.signal.aborted) return;
-  new Holders(cluster, () => status.clusterSize > 0 && !status.quorum).follow(access.signal);
+  new Holders(cluster).follow(access.signal);
   runPlayground();
   for (await nextPoll(); !access.signal.aborted; await nextPoll()) await refresh();
 }
@@ -40,8 +40,9 @@ async function run() {
 async function runPlayground() {
   const fold = /** @type {HTMLDetailsElement} */ ($("playground"));
   if (!fold.open) await new Promise((resolve) => fold.addEventListener("toggle", resolve, { once: true }));
-  attach();
+  const keys = attach();
   for (; !access.signal.aborted; await nextPoll()) {
+    keys.followQuorum();
     if (fold.open) await showSessions(cluster, { bucket: input("bucket").value.trim(), prefix: input("prefix").value });
   }
 }
@@ -56,7 +57,9 @@ function attach() {
   };
   watch.attach(cluster, access.signal);
   new LocksPanel().attach(cluster, peers, access.signal);
-  new Keys({ record() {}, changed: pulse, watch: watch.of.bind(watch) }).attach(cluster, peers, access.signal);
+  const keys = new Keys({ record() {}, changed: pulse, watch: watch.of.bind(watch) });
+  keys.attach(cluster, peers, access.signal);
+  return keys;
 }
 
 async function refresh() {
@@ -66,6 +69,7 @@ async function refresh() {
     const { cluster: name, cluster_size: clusterSize, quorum, seats } = check;
     const before = status;
     status = { clusterSize, quorum, seats };
+    cluster.lacksQuorum = !quorum;
     logChanges(before, status);
     setText($("cluster-name"), name);
     document.title = `${name} – PaxosKV`;

@@ -15,8 +15,8 @@ const MOST = 50;
 export async function showSessions(cluster, scope) {
   const list = $("sessions");
   try {
-    /** @type {{ sessions: { session: string, holds: Hold[] }[], more: boolean, stale?: boolean }} */
-    const { sessions, more, stale } = await cluster.read("v1/sessions", scope);
+    /** @type {{ sessions: { session: string, holds: Hold[] }[], more: boolean, isLocal?: boolean }} */
+    const { sessions, more, isLocal } = await cluster.list("v1/sessions", scope);
     const items = sessions.slice(0, MOST).map(({ session, holds }) => {
       return el("li", {}, ...holds.slice(0, MOST).map(describe), el("p", { class: "hint" }, code(session)));
     });
@@ -26,7 +26,7 @@ export async function showSessions(cluster, scope) {
     const note = `${items.length ? "Held" : "No held"} locks, leaderships or keys`;
     const where = scope.prefix ? " with this prefix" : "";
     const summary = isCut ? "This list is incomplete. Enter a prefix under “Keys”." : note + where;
-    setText($("sessions-note"), stale ? "This list may be outdated, because the node has no quorum." : summary);
+    setText($("sessions-note"), isLocal ? "This list may be outdated, because the node has no quorum." : summary);
   } catch (error) {
     list?.replaceChildren();
     setText($("sessions-note"), `Not available: ${Object(error).message}`);
