@@ -4,6 +4,7 @@
 use js_sys::{Array, Uint8Array};
 use paxoskv_core::codec::Writer;
 use paxoskv_core::instance::Record;
+use paxoskv_core::replica::saved_size;
 use paxoskv_core::wire::{Message, Outcome, read_frame};
 use paxoskv_core::{Error, SavedKey};
 use wasm_bindgen::prelude::*;
@@ -40,13 +41,14 @@ impl Plain for Part {
     fn write(&self, w: &mut Writer) {
         match &self.0 {
             Outcome::Status { status } => object(w, &[("cluster", &status.cluster)]),
-            Outcome::Backup { more, .. } => object(w, &[("more", more)]),
+            Outcome::Backup { keys, more, .. } => object(w, &[("more", more), ("size", &saved_size(keys))]),
             _ => object(w, &[]),
         }
     }
 }
 
-/// Returns the CBOR of `{ cluster }` for the first frame of a backup, and of `{ more }` for a page of keys.
+/// Returns the CBOR of `{ cluster }` for the first frame of a backup, and of `{ more, size }` for a page of keys.
+/// `size` is in bytes of the quota.
 #[wasm_bindgen(js_name = readBackupFrame)]
 pub fn read_backup_frame(frame: &[u8]) -> Result<JsValue, Thrown> {
     Ok(bytes(&Part::read(frame)?))

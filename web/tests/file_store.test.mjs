@@ -64,6 +64,13 @@ test("a flipped bit in the last acknowledged record is refused", async () => {
   }
 });
 
+test("a huge file in the place of the log is refused unread", async () => {
+  const { directory } = await written();
+  fs.writeFileSync(logOf(directory), "another file");
+  fs.truncateSync(logOf(directory), 2 ** 40);
+  await assert.rejects(lengthsIn(directory), /log-1 has a corrupt record at byte 0/);
+});
+
 test("a write that lacks any one sector is left out", async () => {
   for (let sector = 0; sector < 3; sector++) {
     const { directory, bytes, start } = await written();

@@ -6,8 +6,8 @@ use std::path::Path;
 
 use encoding_rs::UTF_8;
 
-/// This stops the reading of an endless file, such as `/dev/urandom`.
-const MAX_MIB: u64 = 64;
+/// A larger file was named by mistake. It may be endless, and parsing takes many times its size.
+const MAX_MIB: u64 = 1;
 
 pub(crate) fn read(path: &Path) -> io::Result<String> {
     decode(&read_bytes(path)?).map_err(|why| io::Error::other(format!("{why}; save the file as UTF-8")))

@@ -1,6 +1,7 @@
 //! Converts the redb store of an earlier release into a snapshot.
 
-use std::io;
+use std::fs::File;
+use std::io::{self, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
@@ -14,6 +15,9 @@ use super::disk::Disk;
 use super::names::{Files, Place};
 use super::read::{damaged, failed};
 use super::snapshot;
+
+/// The start of a redb file.
+const MAGIC: &[u8] = b"redb";
 
 const META: TableDefinition<'static, &[u8], &[u8]> = TableDefinition::new("paxoskv.meta");
 const RECORDS: TableDefinition<'static, &[u8], &[u8]> = TableDefinition::new("paxoskv.records");
@@ -34,7 +38,14 @@ pub(super) fn convert(disk: &dyn Disk, folder: &Path) -> Result<(), StorageError
 
 /// Reads the redb file without changing it. redb repairs a file after a crash, so it gets an in-memory copy.
 pub(super) fn read_old(disk: &dyn Disk, folder: &Path) -> Result<Vec<Record>, StorageError> {
-    let bytes = std::fs::read(folder.join(OLD)).map_err(|error| failed("read", &disk.place(OLD), &error))?;
+    let unreadable = |error: io::Error| failed("read", &disk.place(OLD), &error);
+    let (mut file, mut bytes) = (File::open(folder.join(OLD)).map_err(unreadable)?, Vec::new());
+    // Any other file may be too large to read.
+    file.by_ref().take(MAGIC.len() as u64).read_to_end(&mut bytes).map_err(unreadable)?;
+    if bytes != MAGIC {
+        return Err(damaged(&disk.place(OLD), "it is not a redb file"));
+    }
+    file.read_to_end(&mut bytes).map_err(unreadable)?;
     let open = |builder: &Builder| {
         let copy = InMemoryBackend::new();
         copy.set_len(bytes.len() as u64)?;

@@ -47,11 +47,11 @@ export class Directory {
   /**
    * Locks a directory of this cluster. Those whose store has held a seat come first, so that a restart of fewer
    * instances finds a quorum. One that cannot be used is skipped while another has the cluster's data, so that it stops
-   * only one instance.
+   * only one instance. It adopts no restored store above `limit` bytes.
    *
-   * @type {(parent: string, cluster: string) => Promise<Opened>}
+   * @type {(parent: string, cluster: string, limit?: number) => Promise<Opened>}
    */
-  static async choose(parent, cluster) {
+  static async choose(parent, cluster, limit = Infinity) {
     await makeDirectory(resolve(parent));
     const path = (/** @type {number} */ number) => resolve(parent, `node-${number}`);
     const names = await fs.readdir(parent);
@@ -66,20 +66,20 @@ export class Directory {
     for (const { number, record } of own.sort((one, other) => one.rank - other.rank || one.number - other.number)) {
       // An empty directory could found a new cluster in the place of the one that was skipped.
       if (errors.length > 0 && !record?.hasCluster) continue;
-      const found = await Directory.#take(path(number), cluster).catch((error) => void errors.push(error));
+      const found = await Directory.#take(path(number), cluster, limit).catch((error) => void errors.push(error));
       if (!found) continue;
       for (const error of errors) console.warn(`paxoskv: skipped a directory in ${parent}: ${messageOf(error)}`);
       return found;
     }
     if (errors.length > 0) throw errors[0];
     for (let last = Math.max(0, ...numbers); ; ) {
-      const found = await Directory.#take(path(++last), cluster);
+      const found = await Directory.#take(path(++last), cluster, limit);
       if (found) return found;
     }
   }
 
-  /** @type {(path: string, cluster: string) => Promise<Opened | undefined>} */
-  static async #take(path, cluster) {
+  /** @type {(path: string, cluster: string, limit: number) => Promise<Opened | undefined>} */
+  static async #take(path, cluster, limit) {
     await makeDirectory(path);
     const lock = await tryLock(path);
     if (!lock) return undefined;
@@ -89,7 +89,7 @@ export class Directory {
       await directory.#finishReplacing();
       await directory.#check(Boolean(stored));
       directory.isExclusive = await locksExclusively(path);
-      return { directory, record: await directory.#begin(cluster, stored) };
+      return { directory, record: await directory.#begin(cluster, stored, limit) };
     } catch (error) {
       await lock.release();
       throw error;
@@ -145,8 +145,9 @@ export class Directory {
    *
    * @param {string} cluster
    * @param {InstanceRecord | undefined} stored
+   * @param {number} limit
    */
-  async #begin(cluster, stored) {
+  async #begin(cluster, stored, limit) {
     const parent = dirname(this.#path);
     const places = [parent, ...(await numbered(parent, /^\d+$/))];
     const resumed = stored && (await resumeAdoption(this, stored.bytes, places));
@@ -158,7 +159,7 @@ export class Directory {
     const kept = native && !stored?.hasCluster ? undefined : stored?.bytes;
     const record = kept ?? firstRecord(cluster, Boolean(native));
     if (!kept) await this.save(record);
-    const { adopted, why } = isEmpty && native && others.length === 0 ? await adopt(this, record, native) : {};
+    const { adopted, why } = isEmpty && native && others.length === 0 ? await adopt(this, record, native, limit) : {};
     if (adopted) return adopted;
     if (kept || !native) await warnOfNativeStores(parent, why);
     else if (!(await isClaimed(native))) {
@@ -193,7 +194,10 @@ export class Directory {
     return (await exists(this.store)) ? withStore(this.store, (store) => store.read()) : [];
   }
 
-  /** The rename to `NEXT_STORE` commits it, so a crash leaves either the old store or the new one. */
+  /**
+   * The rename to `NEXT_STORE` commits it, so a crash leaves either the old store or the new one. The entries cannot be
+   * used afterwards.
+   */
   async replaceStore(/** @type {Uint8Array[]} */ entries) {
     const partial = join(this.#path, PARTIAL_STORE);
     await this.#finishReplacing();

@@ -121,12 +121,11 @@ export class Host {
 
   /** Gets an address and a directory if it can, so that `join` reports their errors. */
   async prepare() {
-    const { name } = this.#plan;
     if (!(await this.#listen())) {
       if (this.#options.restoreFrom && !this.#tab) this.warn(OBSERVER_CANNOT_RESTORE);
       return;
     }
-    ({ data: this.#data, record: this.#record, backup: this.#backup } = await openData(name, this.#options));
+    ({ data: this.#data, record: this.#record, backup: this.#backup } = await openData(this.#plan, this.#options));
   }
 
   /** Returns whether it has found an address. */

@@ -10,8 +10,8 @@
 import { clock } from "../common/clock.js";
 import { concat } from "../common/decode.js";
 import { awaitingDescriptors } from "./descriptors.js";
-import { LogFile, hasHeader } from "./log_file.js";
-import { parseV1 } from "./log_file_v1.js";
+import { LogFile, SECTOR, hasHeader } from "./log_file.js";
+import { hasFirstHead, parseV1 } from "./log_file_v1.js";
 import { DIRECTORY_MODE, FILE_MODE, restrict } from "./private_files.js";
 import { damaged, sealsBy, takenOver } from "./seal.js";
 
@@ -111,6 +111,9 @@ export class Files {
   /** The entries in the log of an earlier opening. That may still be writing its last batch, which can look like damage. */
   async #readEarlier(path) {
     const wrong = (what) => damaged(`${path} ${what}`);
+    // Any other file may be too large to read.
+    const start = await readStart(this.#fs, path, SECTOR);
+    if (!hasHeader(start) && !hasFirstHead(start, this.#seals)) throw wrong("has a corrupt record at byte 0");
     for (let bytes = await this.#fs.readFile(path); ; ) {
       try {
         return hasHeader(bytes) ? new LogFile(this.#seals).parse(bytes, wrong) : parseV1(bytes, this.#seals, wrong);
@@ -199,6 +202,13 @@ export class Files {
     this.#closed.abort();
     this.#log?.close().catch(() => {});
   }
+}
+
+/** @type {(fs: any, path: string, length: number) => Promise<Uint8Array>} The first bytes of a file. */
+export async function readStart(fs, path, length) {
+  const [file, bytes] = [await fs.open(path, "r"), new Uint8Array(length)];
+  const { bytesRead } = await file.read(bytes, 0, length, 0).finally(() => file.close());
+  return bytes.subarray(0, bytesRead);
 }
 
 async function writeAt(file, bytes, position) {

@@ -12,6 +12,9 @@ import { SUM, toNumber } from "./seal.js";
 
 const HEAD = SUM + 8;
 
+/** @type {(start: Uint8Array, seals: Seals) => boolean} Whether a file starts like a log of this format. */
+export const hasFirstHead = (start, seals) => recordEnd(start, seals, 0, 0) > 0;
+
 /**
  * The bodies in a file, without a torn last one. Throws if the file is damaged.
  *

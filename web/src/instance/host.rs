@@ -44,6 +44,22 @@ impl instance::Node for Running {
     }
 }
 
+/// Encodes a part at a time, because the WebAssembly's memory never shrinks.
+fn into_entries(records: Vec<StoreRecord>) -> Array {
+    let (all, mut records) = (Array::new(), records.into_iter().peekable());
+    while records.peek().is_some() {
+        let (mut part, mut bytes) = (Vec::new(), 0);
+        while let Some(record) = records.next_if(|_| bytes < 1 << 20) {
+            bytes += entries::length(&record);
+            part.push(record);
+        }
+        for entry in entries::write(&part, &[]) {
+            all.push(&Uint8Array::from(entry.as_slice()));
+        }
+    }
+    all
+}
+
 pub(super) struct Host {
     pub(super) io: Rc<Io>,
 }
@@ -76,8 +92,7 @@ impl instance::Host for Host {
     }
 
     async fn replace_store(&mut self, records: Vec<StoreRecord>) -> Result<(), Error> {
-        let entries = entries::write(&records, &[]).into_iter().map(|entry| Uint8Array::from(&entry[..]));
-        done(self.io.replace_store(entries.collect())).await.map(drop).map_err(storage)
+        done(self.io.replace_store(into_entries(records))).await.map(drop).map_err(storage)
     }
 
     fn backup(&self) -> Option<u32> {

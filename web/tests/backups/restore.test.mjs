@@ -5,13 +5,16 @@ import fs from "node:fs";
 import { test } from "node:test";
 
 import { join } from "../../pkg/node.js";
+import { openBackup } from "../../pkg/node/backup/read.js";
 import { settings, until } from "../instances/support.mjs";
 import { LIMIT, directory, leave, ready, released, start, token, warnings } from "./support.mjs";
 
-/** A backup of the cluster `jobs`, in which `kept` has this value. */
+const TTL = 3_600_000;
+
+/** A backup of the cluster `jobs`, in which `kept` has this value and a TTL. */
 async function backupOf(t, value) {
   const [[cluster], file] = [await start(t, "jobs", await settings(1)), `${await directory()}/monday`];
-  await cluster.set("kept", value);
+  await cluster.set("kept", value, { ttl: TTL });
   await cluster.backup(file);
   await cluster.leave();
   return file;
@@ -33,7 +36,7 @@ test("the same option restores once, however the instances restart or are replac
   assert((await token(all[2])) > 2 ** 50);
   assert.equal(warned().match(/has restored the cluster/g).length, 1);
   assert.doesNotMatch(warned(), /does not restore/);
-  await all[1].set("kept", "new");
+  await all[1].set("kept", "new", { ttl: TTL });
 
   // The first instance is the one that has restored. Its successor starts before the others.
   await leave(all);
@@ -74,6 +77,7 @@ test("a backup that is unusable creates no cluster", LIMIT, async (t) => {
   await refuses({ restoreFrom: options.data }, /not a regular file/);
   await refuses({ restoreFrom }, /a backup of cluster "jobs", not "shop"/, "shop");
   await refuses({ restoreFrom, noBootstrap: true }, /remove `noBootstrap`/);
+  await assert.rejects(openBackup(restoreFrom, "jobs", 500), { code: "Storage", message: /exceeds .* quota of 400 b/ });
   for (const [bytes, message] of [
     ["", /not a backup/],
     [whole.subarray(0, 25 + whole.readUInt32BE(17)), /truncated/],

@@ -80,7 +80,8 @@ test("the binary reads the directories of stopped instances, and changes nothing
   await cluster.leave();
   const archive = () => execFileSync("tar", ["-c", "--sort=name", "-C", options.data, "."], { maxBuffer: Infinity });
   const before = archive();
-  for (const place of places) assert.match(await fromStores(place), /^1 key;/);
+  // Each waits for the session grace.
+  for (const printed of await Promise.all(places.map((place) => fromStores(place)))) assert.match(printed, /^1 key;/);
   assert(archive().equals(before));
 
   // The restored store may also be the `data` directory itself.
@@ -89,7 +90,7 @@ test("the binary reads the directories of stopped instances, and changes nothing
   assert.equal((await (await start(t, "jobs", next))[0].get("kept")).value, "precious");
 });
 
-test("the binary reads the stores of every release", LIMIT, async () => {
+test("the binary reads the stores of every release", { timeout: 240_000 }, async () => {
   const releases = ["32a7b04", "ebff1d1", "25931697", "50c40b7e", "9b4f515e", "f597ab10"];
   const stores = releases.map((release) => fixture(`${release}/file-store`));
   for (const release of ["9b4f515e", "f597ab10"]) {
@@ -97,9 +98,10 @@ test("the binary reads the stores of every release", LIMIT, async () => {
     execFileSync("tar", ["-xzf", fixture(`${release}/node-instances.tar.gz`), "-C", parent]);
     stores.push(parent, `${parent}/node-2`);
   }
-  for (const store of stores) {
-    assert.match(await cli("inspect", store, "--list"), /^text$/m);
-    assert.match(await fromStores(store), /^[1-9]\d* keys/);
+  for (const store of stores) assert.match(await cli("inspect", store, "--list"), /^text$/m);
+  // Most have a TTL lock that is held, and so take a minute.
+  for (const printed of await Promise.all(stores.map((store) => fromStores(store)))) {
+    assert.match(printed, /^[1-9]\d* keys/);
   }
 });
 
@@ -190,6 +192,13 @@ test("a restored store that is damaged, unfinished or not alone is not adopted",
   const segment = `${damaged.data}/1/store-000001-000001.log`;
   fs.writeFileSync(segment, fs.readFileSync(segment).fill(7, 600, 608));
   await refuses(damaged, "bar", /cannot adopt that store: .* is damaged/);
+  const [huge, large] = [await restored(), await restored()];
+  fs.writeFileSync(`${huge.data}/1/store-000001-000001.log`, "");
+  fs.truncateSync(`${huge.data}/1/store-000001-000001.log`, 2 ** 40);
+  await refuses(huge, "bar", new RegExp(`cannot adopt that store: ${huge.data}.* is damaged`));
+
+  await assert.rejects(Directory.choose(large.data, "bar", 1000), { code: "Storage", message: /exceeds .* quota/ });
+  await hasData((await start(t, "bar", large))[0]);
 
   await cli("restore", BACKUP, "--data", `${twice.data}/2`);
   await refuses(twice, "bar", new RegExp(`${twice.data}/1 has the data of a native node`));

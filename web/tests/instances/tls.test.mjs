@@ -154,6 +154,7 @@ test("wrong files are refused", LIMIT, async (t) => {
     [{ cert: good.cert, ca: good.ca }, /both `cert` and `key`/],
     [{ ...good, passphrase: "x" }, /options.tls.passphrase: not an option/],
     [{ ...good, ca: `${files}/missing` }, /options.tls.ca: cannot use .*missing: ENOENT/],
+    [{ ...good, ca: "/dev/zero" }, /options.tls.ca: .*less than 4 MiB/],
     [{ ...good, cert: good.key }, /options.tls.cert: .*has no certificate/],
     [{ ...good, cert: cert.slice(0, 200) }, /truncated or damaged/],
     [{ ...good, key: issuer.key }, /options.tls.key: .*does not match/],

@@ -17,6 +17,14 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Vec<Vec<u8>>, String> {
     if bytes.starts_with(MAGIC) { Log::open(bytes)?.bodies() } else { FirstLog(bytes).bodies() }
 }
 
+/// How many bytes [`may_be_log`] needs.
+pub(super) const START: u64 = HEAD as u64;
+
+/// Whether a file starts like a log. If not, [`parse`] refuses its start just as it would the whole file.
+pub(super) fn may_be_log(start: &[u8]) -> bool {
+    start.starts_with(MAGIC) || FirstLog(start).record_end(0, 0).is_some()
+}
+
 fn corrupt(start: usize) -> String {
     format!("has a corrupt record at byte {start}")
 }

@@ -7,6 +7,7 @@ mod log;
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use paxoskv::storage::{Record, StorageError};
@@ -36,8 +37,8 @@ pub(super) fn read(store: &Path) -> Result<Vec<Record>, StorageError> {
     let damaged = |what: &str| {
         StorageError::Failed(format!("the store is damaged: {} {what}; use the other stores", path.display()))
     };
-    let bytes = fs::read(&path).map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => damaged("is missing"),
+    let bytes = read_log(&path).map_err(|error| match error.kind() {
+        io::ErrorKind::NotFound => damaged("is missing"),
         _ => StorageError::Failed(format!("cannot read {}: {error}", path.display())),
     })?;
     let mut records = BTreeMap::new();
@@ -45,6 +46,16 @@ pub(super) fn read(store: &Path) -> Result<Vec<Record>, StorageError> {
         apply(&mut records, &entry).ok_or_else(|| damaged("has an entry in an unknown format"))?;
     }
     Ok(records.into_iter().map(|(key, value)| Record { key, value }).collect())
+}
+
+/// Reads only the start of any other file, which may be too large for the memory.
+fn read_log(path: &Path) -> io::Result<Vec<u8>> {
+    let (mut file, mut bytes) = (fs::File::open(path)?, Vec::new());
+    file.by_ref().take(log::START).read_to_end(&mut bytes)?;
+    if log::may_be_log(&bytes) {
+        file.read_to_end(&mut bytes)?;
+    }
+    Ok(bytes)
 }
 
 fn apply(records: &mut BTreeMap<Vec<u8>, Vec<u8>>, mut entry: &[u8]) -> Option<()> {

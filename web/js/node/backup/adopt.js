@@ -11,7 +11,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 
 import { decode } from "../../common/decode.js";
-import { messageOf } from "../../common/errors.js";
+import { PaxosError, messageOf } from "../../common/errors.js";
 import { toError } from "../../member/calls.js";
 import { DIRECTORY_MODE, FILE_MODE } from "../../storage/private_files.js";
 import { exists, fs, makeDirectory, syncNames } from "../disk/fs.js";
@@ -38,12 +38,16 @@ export const isClaimed = (source) => fs.readdir(join(source, CLAIM)).then(() => 
  * @param {Target} target
  * @param {Uint8Array} record The target's record.
  * @param {string} source A directory with a native store.
+ * @param {number} limit In bytes of the quota. It rejects a restored store that is larger.
  * @returns {Promise<{ adopted?: Uint8Array, why?: string }>} Its new record, or why a store could not be loaded.
  */
-export async function adopt(target, record, source) {
+export async function adopt(target, record, source, limit) {
   const segments = await segmentsIn(source);
   if (!segments || (await exists(join(source, CLAIM)))) return {};
-  const restored = await load(segments, record).catch((error) => messageOf(toError(error)));
+  // What looks like damage may be a native node's write in progress.
+  const restored = await load(segments, record, limit).catch((error) =>
+    error instanceof PaxosError ? Promise.reject(error) : messageOf(toError(error)),
+  );
   if (typeof restored === "string") return { why: restored };
   if (!restored) return {};
   const token = randomBytes(16).toString("hex");
@@ -66,7 +70,7 @@ export async function resumeAdoption(target, record, sources) {
   for (const source of sources) {
     const segments = (await exists(join(source, CLAIM, token))) && (await segmentsIn(source));
     if (!segments) continue;
-    restored = await load(segments, record).catch((error) => Promise.reject(toError(error)));
+    restored = await load(segments, record, Infinity).catch((error) => Promise.reject(toError(error)));
     if (restored) await complete(target, source, restored);
   }
   await forget(target, token);
@@ -82,9 +86,9 @@ async function segmentsIn(source) {
   return files.map((name) => join(source, name));
 }
 
-/** @type {(segments: string[], own: Uint8Array) => Promise<Restored | undefined>} */
-async function load(segments, own) {
-  const entries = await readRestored(segments);
+/** @type {(segments: string[], own: Uint8Array, limit: number) => Promise<Restored | undefined>} */
+async function load(segments, own, limit) {
+  const entries = await readRestored(segments, limit);
   const record = entries && adoptStore(own, entries);
   if (!entries || !record) return undefined;
   const [wanted, found] = [own, record].map((bytes) => JSON.stringify(decode(readRecord(bytes)).cluster));

@@ -4,9 +4,12 @@
 // node, this accepts no torn batch.
 
 import { Buffer } from "node:buffer";
+import { dirname } from "node:path";
 
 import { crc32 } from "../../common/backup.js";
+import { readStart } from "../../storage/files.js";
 import { fs } from "../disk/fs.js";
+import { checkFits } from "./quota.js";
 
 const MAGIC = "PXKVSTOR\x01\0\0\0";
 const SECTOR = 512;
@@ -14,24 +17,31 @@ const SECTOR = 512;
 const [SALT, HEADER_SUM, HEAD] = [48, 56, 12];
 const PUT = 1;
 
+/** A record counts towards the quota with at least this many bytes more than it has here. */
+const PER_RECORD = 100;
+
 /** The key of the record that identifies a store. A restore writes it last, and a node first. */
 const META = Buffer.from("\x64meta");
 
 /**
  * @param {string[]} segments Their paths, in order.
+ * @param {number} limit In bytes of the quota.
  * @returns {Promise<Uint8Array[] | undefined>} Entries as in `src/entries.rs`, unless a node has written the store.
  */
-export async function readRestored(segments) {
+export async function readRestored(segments, limit) {
   const entries = [];
-  let hasMeta = false;
+  let [hasMeta, size] = [false, 0];
   for (const path of segments) {
-    const { buffer, byteOffset, length } = await fs.readFile(path);
-    for (const body of bodiesOf(Buffer.from(buffer, byteOffset, length), path)) {
+    // Any other file may be too large to read.
+    if (!hasHeader(asBuffer(await readStart(fs, path, SECTOR)))) throw damaged(path);
+    for (const body of bodiesOf(asBuffer(await fs.readFile(path)), path)) {
       if (body.readBigUInt64LE() !== BigInt(entries.length)) throw new Error(`a batch before ${path} is missing`);
       const entry = body.subarray(8);
       const keys = convert(entry);
       if (hasMeta || !keys) return undefined;
       hasMeta = keys.some((key) => key.equals(META));
+      size += entry.length + PER_RECORD * keys.length;
+      checkFits(`the restored store in ${dirname(path)}`, size, limit);
       entries.push(new Uint8Array(entry));
     }
   }
@@ -39,24 +49,33 @@ export async function readRestored(segments) {
   return entries;
 }
 
+/** @type {(bytes: Uint8Array) => Buffer} */
+const asBuffer = ({ buffer, byteOffset, length }) => Buffer.from(buffer, byteOffset, length);
+
+/** @param {string} path */
+const damaged = (path) => new Error(`${path} is damaged, or from a newer release`);
+
+/** @param {Buffer} bytes */
+function hasHeader(bytes) {
+  if (bytes.length < SECTOR || bytes.toString("latin1", 0, MAGIC.length) !== MAGIC) return false;
+  return crc32(bytes.subarray(0, HEADER_SUM)) === bytes.readUInt32LE(HEADER_SUM);
+}
+
 /** @type {(bytes: Buffer, path: string) => Generator<Buffer>} */
 function* bodiesOf(bytes, path) {
-  const damaged = () => new Error(`${path} is damaged, or from a newer release`);
-  if (bytes.length < SECTOR || bytes.toString("latin1", 0, MAGIC.length) !== MAGIC) throw damaged();
-  if (crc32(bytes.subarray(0, HEADER_SUM)) !== bytes.readUInt32LE(HEADER_SUM)) throw damaged();
   const pad = padOf(bytes.readBigUInt64LE(SALT));
   let start = SECTOR;
   for (let length; start + HEAD <= bytes.length && (length = bytes.readUInt32LE(start)) > 0; ) {
     const [from, end] = [start + HEAD, start + HEAD + length + 1];
-    if (length < 8 || end > bytes.length) throw damaged();
+    if (length < 8 || end > bytes.length) throw damaged(path);
     for (let at = from; at < end - 1; at++) bytes[at] = Number(bytes[at]) ^ Number(pad[at % SECTOR]);
     const body = bytes.subarray(from, end - 1);
-    if (crc32(body) !== bytes.readUInt32LE(start + 8)) throw damaged();
+    if (crc32(body) !== bytes.readUInt32LE(start + 8)) throw damaged(path);
     yield body;
     const rest = SECTOR - (end % SECTOR);
     start = rest < HEAD ? end + rest : end;
   }
-  if (bytes.subarray(start).some(Boolean)) throw damaged();
+  if (bytes.subarray(start).some(Boolean)) throw damaged(path);
 }
 
 /** SplitMix64. */

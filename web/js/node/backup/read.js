@@ -9,6 +9,7 @@ import { PaxosError, messageOf } from "../../common/errors.js";
 import { toError } from "../../member/calls.js";
 import { fs, isMissing } from "../disk/fs.js";
 import { readBackupFrame } from "../glue.js";
+import { checkFits } from "./quota.js";
 import { checkIsRegular } from "./regular_file.js";
 
 /** @typedef {{ checksum: number, pages(): Promise<Uint8Array[]> }} Backup */
@@ -19,36 +20,38 @@ const LONGEST_PART = 64 << 20;
 /**
  * Checks the whole file, but keeps none of it: most instances never need the pages.
  *
- * @type {(given: string, cluster: string) => Promise<Backup>}
+ * @type {(given: string, cluster: string, limit: number) => Promise<Backup>} `limit` is in bytes of the quota.
  */
-export async function openBackup(given, cluster) {
+export async function openBackup(given, cluster, limit) {
   const path = resolve(given);
   /** @type {(cause: unknown) => never} */
   const failed = (cause) => {
     const why = isMissing(cause) ? "it does not exist: correct `restoreFrom`, or remove it" : messageOf(toError(cause));
     throw new PaxosError("Storage", `cannot restore from ${path}: ${why}`, toError(cause));
   };
-  const checksum = await scan(path, cluster).catch(failed);
+  const checksum = await scan(path, cluster, limit).catch(failed);
   async function pages() {
     /** @type {Uint8Array[]} */
     const all = [];
-    if ((await scan(path, cluster, all)) !== checksum) throw new Error("it has changed: restart all instances");
-    return all;
+    if ((await scan(path, cluster, limit, all)) === checksum) return all;
+    throw new Error("it has changed: restart all instances");
   }
   return { checksum, pages: () => pages().catch(failed) };
 }
 
-/** @type {(path: string, cluster: string, pages?: Uint8Array[]) => Promise<number>} The checksum of the whole file. */
-async function scan(path, cluster, pages) {
+/** @type {(path: string, cluster: string, limit: number, pages?: Uint8Array[]) => Promise<number>} Its checksum. */
+async function scan(path, cluster, limit, pages) {
   await checkIsRegular(path);
   const parts = new Parts(await fs.open(path, "r"));
   try {
     if (String(await parts.bytes(TITLE.length)) !== TITLE) throw new Error("it is not a backup in a supported format");
     checkName(decode(readBackupFrame(await parts.frame())).cluster, cluster);
-    for (let more = true; more; ) {
+    for (let more = true, total = 0; more; ) {
       const frame = await parts.frame();
-      ({ more } = decode(readBackupFrame(frame)));
-      if (more === undefined) throw new Error("a part of it is not a list of keys");
+      const page = decode(readBackupFrame(frame));
+      if (page.more === undefined) throw new Error("a part of it is not a list of keys");
+      [more, total] = [page.more, total + page.size];
+      checkFits("it", total, limit);
       pages?.push(frame);
     }
     if ((await parts.bytes(1)).length > 0) throw new Error("it has trailing data");

@@ -41,7 +41,10 @@ export class Thread {
     return new Promise((resolve, reject) => {
       if (!mayStartWorker) return resolve((this.#inline ??= this.#startInline())[name]?.(...values));
       const worker = (this.#worker ??= this.#start());
-      worker.postMessage([++this.#lastId, name, ...values]);
+      // A whole store is moved, because a copy would take twice its size again.
+      const whole = name === "write" && values[2] ? /** @type {Uint8Array<ArrayBuffer>[]} */ (values[1]) : [];
+      const moved = whole.flatMap(({ buffer, length }) => (buffer.byteLength === length ? [buffer] : []));
+      worker.postMessage([++this.#lastId, name, ...values], moved);
       if (this.#pending.size === 0) worker.ref();
       this.#pending.set(this.#lastId, { resolve, reject });
     });

@@ -1,7 +1,7 @@
 // Reads and parses the PEM files of the option `tls`.
 
 import { X509Certificate, createPrivateKey } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { resolve } from "node:path";
 
 import { invalid, messageOf } from "../../common/errors.js";
@@ -21,6 +21,9 @@ const NAMES = ["cert", "key", "ca"];
 
 /** The size limit of a file, in MiB, as in a native node. */
 const MAX_MIB = 4;
+
+/** The bytes that are read at a time. */
+const CHUNK = 16 << 10;
 
 const CERTIFICATE = /^-----BEGIN CERTIFICATE-----$[^-]*(?:-----END CERTIFICATE-----)?/gm;
 
@@ -53,11 +56,9 @@ class Source {
   read() {
     if (this.#text !== undefined || !this.#path) return this.#text ?? "";
     try {
-      const stat = statSync(this.#path);
-      if (stat.size >= MAX_MIB << 20) throw new Error(`expected a PEM file of less than ${MAX_MIB} MiB`);
-      const text = readFileSync(this.#path, "utf8");
+      const { text, isFile } = readLimited(this.#path);
       // A pipe can be read only once.
-      return stat.isFile() ? text : (this.#text = text);
+      return isFile ? text : (this.#text = text);
     } catch (error) {
       throw this.error(messageOf(error));
     }
@@ -85,6 +86,22 @@ class Source {
     }
     if (matches) return normalise(text);
     throw this.error("the key does not match the first certificate in `cert`, which must be this instance's own");
+  }
+}
+
+/** A pipe or a device has no size, and may never end. */
+function readLimited(/** @type {string} */ path) {
+  const [file, chunks] = [openSync(path, "r"), /** @type {Buffer[]} */ ([])];
+  try {
+    for (let total = 0, chunk = Buffer.alloc(CHUNK); total < MAX_MIB << 20; ) {
+      const length = readSync(file, chunk);
+      if (length === 0) return { text: Buffer.concat(chunks).toString(), isFile: fstatSync(file).isFile() };
+      chunks.push(Buffer.from(chunk.subarray(0, length)));
+      total += length;
+    }
+    throw new Error(`expected a PEM file of less than ${MAX_MIB} MiB`);
+  } finally {
+    closeSync(file);
   }
 }
 
