@@ -14,7 +14,7 @@ use std::sync::OnceLock;
 use std::time::UNIX_EPOCH;
 
 use crc32fast::Hasher;
-use paxoskv_core::replica::new_store_at;
+use paxoskv_core::replica::{Contents, FirstStore, new_store_at};
 use paxoskv_core::wire::{Message, Outcome, read_frame, write_frame};
 use paxoskv_core::{SavedKey, Status};
 
@@ -223,17 +223,39 @@ pub async fn try_restore(
     cluster: &str,
     keys: impl IntoIterator<Item = io::Result<SavedKey>>,
 ) -> Result<(), StorageError> {
-    let mut entropy = [0; 32];
-    getrandom::fill(&mut entropy).map_err(|error| {
-        StorageError::Failed(format!("cannot get random numbers from the system: {error}"))
-    })?;
-    let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+    let (entropy, now) = (entropy()?, UNIX_EPOCH.elapsed().unwrap_or_default());
     let failure = OnceLock::new();
     let keys = keys.into_iter().map_while(|key| key.map_err(|error| failure.set(error.to_string())).ok());
     // Further records follow the last key, so an error is always noticed.
     let records = new_store_at(cluster, entropy, now, keys)
         .map(|record| failure.get().map_or(Ok(record), |why| Err(StorageError::Failed(why.clone()))));
     LogStorage::create(folder, records).await
+}
+
+/// Like [`restore`], from the surviving stores of a cluster whose nodes have all stopped. It needs a Tokio runtime.
+///
+/// Holders of the old cluster's locks may still be at work. So this takes as long as its session grace, or its longest
+/// TTL of a session up to a minute. A lock or key that a session with a TTL holds then stays taken for another TTL.
+///
+/// # Errors
+/// Those of [`restore`].
+pub async fn restore_from_stores(
+    folder: &Path,
+    cluster: &str,
+    stores: &Contents,
+) -> Result<(), StorageError> {
+    let holders = tokio::time::sleep(FirstStore::wait_for_holders(stores));
+    let records =
+        FirstStore::replacing(cluster, entropy()?, UNIX_EPOCH.elapsed().unwrap_or_default(), stores);
+    LogStorage::create_after(folder, records.into_iter().map(Ok), holders).await
+}
+
+fn entropy() -> Result<[u8; 32], StorageError> {
+    let mut entropy = [0; 32];
+    getrandom::fill(&mut entropy).map_err(|error| {
+        StorageError::Failed(format!("cannot get random numbers from the system: {error}"))
+    })?;
+    Ok(entropy)
 }
 
 #[cfg(test)]

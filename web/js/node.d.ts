@@ -125,8 +125,8 @@ export interface Instance extends Cluster {
   /** Returns the metrics in the Prometheus text format, under the names of a native node. It needs no quorum. */
   metrics(): string;
   /**
-   * Writes a consistent snapshot to a file, for `restoreFrom` or `paxoskv restore`. It leaves out keys that have a TTL
-   * or a session. An existing file is replaced once the new one is complete. Rejects with `Storage` if that fails.
+   * Writes a consistent snapshot to a file, for `restoreFrom` or `paxoskv restore`. It leaves out locks and the keys of
+   * sessions. An existing file is replaced once the new one is complete. Rejects with `Storage` if that fails.
    */
   backup(path: string, options?: TimedOptions): Promise<void>;
   /**

@@ -28,7 +28,7 @@ export class Seat<Env = unknown> extends DurableObject<Env> {
   stop(options?: { erase?: boolean | undefined }): Promise<void>;
   status(): Promise<SeatReport>;
   /**
-   * Streams a consistent snapshot of the keys without a TTL or a session, as a file for `paxoskv restore`.
+   * Streams a consistent snapshot, without locks and the keys of sessions, as a file for `paxoskv restore`.
    * Resolves once a quorum has agreed on the snapshot. `timeout` limits that wait, in milliseconds.
    */
   backup(options?: { timeout?: number | undefined }): Promise<ReadableStream<Uint8Array>>;

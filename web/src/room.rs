@@ -2,7 +2,7 @@
 // The other side is `js/webrtc/seating.js`.
 
 use paxoskv_core::codec::Writer;
-use paxoskv_core::replica::{Contents, new_store_at};
+use paxoskv_core::replica::{Contents, FirstStore};
 use paxoskv_core::room::{self, Action, Host, Policy, Summary};
 use paxoskv_core::storage::{Batch, StorageError};
 use paxoskv_core::{Cluster, Error, Storage};
@@ -97,8 +97,9 @@ impl Plain for (Action, Summary) {
     }
 }
 
-/// Makes `to` the only seat of a new cluster that has the keys of `from`. Resolves to `false` if `to` is not empty.
-/// `partial` is a later store of the same device, which may be incomplete.
+/// Makes `to` the only seat of a new cluster that has the keys of `from`. Resolves to how long the old room must
+/// have had no quorum before a node runs on `to`, or to `undefined` if that is not empty. `partial` is a later store of
+/// the same device, which may be incomplete.
 #[wasm_bindgen]
 pub fn restore(
     #[wasm_bindgen(unchecked_param_type = "object")] from: Disk,
@@ -120,10 +121,10 @@ pub fn restore(
         let mut log = Log::new(to);
         let loaded = log.open().await.map_err(failed)?;
         if !loaded.records.is_empty() {
-            return Ok(false);
+            return Ok(None);
         }
-        let puts = new_store_at(&name, entropy, duration(unix), contents.keys()).collect();
+        let puts = FirstStore::replacing(&name, entropy, duration(unix), &contents);
         log.apply(Batch { opening: loaded.opening, puts, removes: Vec::new() }).await.map_err(failed)?;
-        Ok(true)
+        Ok(Some(FirstStore::wait_for_holders(&contents)))
     })
 }

@@ -8,8 +8,9 @@ use std::time::Duration;
 use futures::{FutureExt, StreamExt};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use paxoskv::admin::{Contents, SavedKey, Seat};
-use paxoskv::backup::{BackupReader, BackupWriter, try_restore};
+use paxoskv::backup::{BackupReader, BackupWriter, restore_from_stores, try_restore};
 use paxoskv::calls::Backup;
+use paxoskv::codec::Escaped;
 use paxoskv::host::data_folder;
 use paxoskv::json::ordered::{Json, object};
 use paxoskv::storage::{LogStorage, StorageError};
@@ -17,7 +18,6 @@ use paxoskv::{Cluster, Error};
 
 use super::deadline::{Deadline, TIMEOUT, timed};
 use super::js_store;
-use super::omitted::Omitted;
 use crate::args::{BackupArgs, InspectArgs, RestoreArgs};
 use crate::failure::{Exit, Failure};
 use crate::output::spool::Spool;
@@ -85,7 +85,6 @@ async fn write(
     let spool = Spool::start(to).map_err(|e| failed(name, &e))?;
     let has_limit = deadline.left().is_some();
     let progress = key_counter();
-    let mut omitted = Omitted::default();
     let copy = async {
         let status = timed!(cluster.status(), deadline).await?;
         let mut keys = cluster.backup();
@@ -94,7 +93,6 @@ async fn write(
         let mut count = 0;
         while let Some(key) = next {
             count += u64::from(has_user_value(&key));
-            omitted.note(&key);
             progress.inc(1);
             out.add(key).map_err(|e| failed(name, &e))?;
             if spool.is_full() {
@@ -110,7 +108,6 @@ async fn write(
     };
     deadline.excluding(spool.drain()).await.map_err(|e| failed(name, &e))?;
     progress.finish_and_clear();
-    omitted.warn(cluster, deadline).await;
     Ok(count)
 }
 
@@ -148,7 +145,7 @@ async fn outage(cluster: &Cluster, progress: &ProgressBar) -> Error {
 
 /// A key counter, shown if standard error is a terminal and cleared on drop.
 fn key_counter() -> ProgressBar {
-    let style = ProgressStyle::with_template("{spinner} {human_pos} keys, {elapsed}");
+    let style = ProgressStyle::with_template("{spinner} {human_pos} keys, {elapsed} {msg}");
     let bar = ProgressBar::no_length().with_finish(ProgressFinish::AndClear);
     let bar = if let Ok(style) = style { bar.with_style(style) } else { bar };
     bar.enable_steady_tick(TICK);
@@ -244,30 +241,10 @@ async fn mark_on_failure<T>(args: &RestoreArgs, source: Result<T, Failure>) -> R
 /// Creates a new cluster from a backup or from surviving stores.
 pub(crate) async fn run_restore(args: RestoreArgs) -> Result<Exit, Failure> {
     let progress = key_counter();
-    let contents;
-    let (name, keys): (String, Box<dyn Iterator<Item = io::Result<SavedKey>>>) = match &args.file {
-        Some(file) => {
-            let backup = mark_on_failure(&args, open(file)).await?;
-            let name = backup.status().cluster.clone();
-            let named = move |error| io::Error::other(format!("backup {}: {error}", file.display()));
-            (name, Box::new(backup.map(move |key| key.map_err(named))))
-        }
-        None => {
-            contents = mark_on_failure(&args, read_stores(&args.from_stores)).await?;
-            progress.suspend(|| warn_about_data_loss(&contents));
-            (contents.cluster.clone(), Box::new(contents.keys().map(Ok)))
-        }
+    let (cluster, dir, count) = match &args.file {
+        Some(file) => restore_backup(&args, file, &progress).await?,
+        None => restore_stores(&args, &progress).await?,
     };
-    let cluster = args.cluster.clone().unwrap_or(name);
-    let dir = args.data.clone().or_else(|| data_folder(&cluster, Seat::new(1)?));
-    let dir =
-        dir.ok_or_else(|| Failure::error("cannot determine a default data directory; use --data DIR"))?;
-    let mut count = 0;
-    let keys = keys.inspect(|key| {
-        count += usize::from(key.as_ref().is_ok_and(has_user_value));
-        progress.inc(1);
-    });
-    try_restore(&dir, &cluster, keys).await.map_err(|e| Failure::error(e.to_string()))?;
     progress.finish_and_clear();
     output::line(&match args.json {
         true => object!({ "cluster": cluster, "keys": count, "data": dir.display().to_string() }).to_string(),
@@ -283,8 +260,52 @@ pub(crate) async fn run_restore(args: RestoreArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
+/// The new cluster's name and directory, and the number of its user keys.
+type Restored = (String, PathBuf, usize);
+
+async fn restore_backup(
+    args: &RestoreArgs,
+    file: &Path,
+    progress: &ProgressBar,
+) -> Result<Restored, Failure> {
+    let backup = mark_on_failure(args, open(file)).await?;
+    let (cluster, dir) = destination(args, &backup.status().cluster)?;
+    let mut count = 0;
+    let keys = backup.map(|key| {
+        count += usize::from(key.as_ref().is_ok_and(has_user_value));
+        progress.inc(1);
+        key.map_err(|error| io::Error::other(failed(file, &error).message))
+    });
+    try_restore(&dir, &cluster, keys).await.map_err(|e| Failure::error(e.to_string()))?;
+    Ok((cluster, dir, count))
+}
+
+async fn restore_stores(args: &RestoreArgs, progress: &ProgressBar) -> Result<Restored, Failure> {
+    let contents = mark_on_failure(args, read_stores(&args.from_stores)).await?;
+    progress.suspend(|| warn_about_data_loss(&contents));
+    let (cluster, dir) = destination(args, &contents.cluster)?;
+    let count = contents.keys().filter(has_user_value).count();
+    progress.inc(count as u64);
+    progress.set_message("(waiting for the holders of the old cluster's locks to stop)");
+    restore_from_stores(&dir, &cluster, &contents).await.map_err(|e| Failure::error(e.to_string()))?;
+    Ok((cluster, dir, count))
+}
+
+/// The name and the directory of the cluster that replaces the one named `old`.
+fn destination(args: &RestoreArgs, old: &str) -> Result<(String, PathBuf), Failure> {
+    let cluster = args.cluster.as_deref().unwrap_or(old);
+    let dir = args.data.clone().or_else(|| data_folder(cluster, Seat::new(1)?));
+    let dir =
+        dir.ok_or_else(|| Failure::error("cannot determine a default data directory; use --data DIR"))?;
+    Ok((cluster.to_owned(), dir))
+}
+
 /// An option of a command that the user will paste into a shell.
 fn option(name: &str, value: &str) -> String {
+    if value.contains(char::is_control) {
+        // Bash and zsh read JSON's escapes in this form.
+        return format!(" {name} $'{}'", Escaped(&value.replace('\\', r"\\").replace('\'', r"\'")));
+    }
     format!(" {name} {}", shlex::try_quote(value).unwrap_or(value.into()))
 }
 
@@ -348,7 +369,7 @@ pub(crate) fn inspect(args: &InspectArgs) -> Result<Exit, Failure> {
     }
     for (name, value) in summary.as_object().into_iter().flatten() {
         let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        output::line(&format!("{:<13} {value}", name.replace('_', " ")))?;
+        output::line(&format!("{:<13} {}", name.replace('_', " "), Escaped(&value)))?;
     }
     Ok(Exit::Done)
 }

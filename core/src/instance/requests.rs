@@ -157,8 +157,8 @@ impl fmt::Display for RecoveryPlan {
             )?;
         }
         f.write_str(
-            "All sessions end, and keys with a TTL are lost. If a quorum of the old seats still runs where these \
-             instances cannot reach it, both clusters will grant the same locks: make sure that it has stopped.",
+            "All sessions end. If a quorum of the old seats still runs where these instances cannot reach it, both \
+             clusters will grant the same locks: make sure that it has stopped.",
         )
     }
 }

@@ -48,6 +48,8 @@ super::group::group! { $ epochs:
     pause_for_backup: PauseForBackup,
     /// A backup has no change from after its pause, however late it is read.
     backups_omit_later_changes: BackupsOmitLaterChanges,
+    /// A backup has each key with a TTL, and the state of its session. Without this, a seat is like one of 0.1.2.
+    backups_keep_ttl_keys: BackupsKeepTtlKeys,
     /// If the stores change, a seat acknowledges heartbeats for its old epoch only briefly.
     ///
     /// Counterexample: it and the removed store keep an owner's lock alive, while the other two seats end its session.

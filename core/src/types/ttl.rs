@@ -82,6 +82,18 @@ impl SessionId {
         RequestId(self.nonce())
     }
 
+    /// The latch of the key with a sliding expiry for which this session was opened, if it can be such a session.
+    /// Keys that are bound to that key have it too, and nonces are unique, so no other entry does.
+    pub(crate) fn key_latch(self) -> Option<Lease> {
+        (self.has_ttl() && self.n & Self::FOR_CLAIM == 0).then(|| Lease::own_latch(self.key_request()))
+    }
+
+    /// Whether this session, which has this state, was opened for a key with a sliding expiry. A state from before
+    /// 0.1.1 does not show that, so `is_in_use` says whether any entry has a latch.
+    pub(crate) fn is_of_key(self, state: &Entry, is_in_use: &dyn Fn(&Lease) -> bool) -> bool {
+        self.key_latch().is_some_and(|latch| state.is_state_of_key_session() || is_in_use(&latch))
+    }
+
     /// The latch of the claim for which this TTL session was opened, if any. It has the same name as the session.
     pub(crate) fn opener_latch(self) -> Option<Lease> {
         (self.has_ttl() && self.n & Self::FOR_CLAIM != 0).then(|| Lease::Latch { nonce: self.nonce() })
@@ -124,6 +136,12 @@ impl Entry {
     /// Whether this state of a session is that of a key with a sliding expiry.
     pub(crate) fn is_state_of_key_session(&self) -> bool {
         self.leases.first().and_then(Lease::session).map(SessionId::key_request) == Some(self.request)
+    }
+
+    /// The sessions through which a client holds this entry: all but those of keys with a sliding expiry.
+    pub(crate) fn holders(&self) -> impl Iterator<Item = SessionId> {
+        let sessions = self.leases.iter().filter_map(Lease::session);
+        sessions.filter(|session| session.key_latch().is_none_or(|latch| !self.leases.contains(&latch)))
     }
 
     /// Whether the entry's stamp, or lack of one, is valid for this key.

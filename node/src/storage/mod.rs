@@ -135,6 +135,15 @@ impl LogStorage {
         dir: &Path,
         records: impl Iterator<Item = Result<Record, StorageError>>,
     ) -> Result<(), StorageError> {
+        Self::create_after(dir, records, std::future::ready(())).await
+    }
+
+    /// Like [`create`](Self::create), but no node can start on the directory until `delay` is over too.
+    pub(crate) async fn create_after(
+        dir: &Path,
+        records: impl Iterator<Item = Result<Record, StorageError>>,
+        delay: impl Future<Output = ()>,
+    ) -> Result<(), StorageError> {
         let has_none = || {
             let why = format!("{} already contains a store: choose another data directory", dir.display());
             if dir.is_dir() && Self::exists(dir) { Err(StorageError::Failed(why)) } else { Ok(()) }
@@ -155,6 +164,7 @@ impl LogStorage {
             }
             storage.apply(Batch { opening, puts, removes: Vec::new() }).await?;
         }
+        delay.await;
         restore::finish(dir)
     }
 

@@ -59,9 +59,23 @@ async function gather(tab, seating, signal) {
   }
 }
 
+/**
+ * Waits until the holders of the old room's locks have stopped, unless that room comes back.
+ *
+ * @type {(tab: Tab, until: number, signal: AbortSignal) => Promise<void>} `until` is a time of `performance.now()`.
+ */
+async function waitForHolders(tab, until, signal) {
+  const done = new AbortController();
+  const returned = tab.changes.until(() => tab.node.status.quorum, signal, done.signal);
+  const waited = clock.sleep(Math.max(until - performance.now(), 0), done.signal);
+  await Promise.race([returned.then(() => Promise.reject(needless())), waited]).finally(() => done.abort());
+}
+
 /** @type {(tab: Tab, name: string, storage: StorageHook | undefined, signal: AbortSignal) => Promise<Recovered>} */
 export async function restoreInto(tab, name, storage, signal) {
   const seating = /** @type {Seating} */ (/** @type {unknown} */ (tab.spare));
+  // The caller has found that there is no quorum.
+  let holdersStop = performance.now();
   await tab.changes.until(() => seating.holdsSeat !== undefined, signal);
   const devices = await gather(tab, seating, signal);
   if (tab.node.status.quorum) throw needless();
@@ -78,12 +92,16 @@ export async function restoreInto(tab, name, storage, signal) {
     const partial = removed && open(tab.plan.name, deviceStore(tab));
     const entropy = crypto.getRandomValues(new Uint8Array(32));
     try {
-      if (await settle(() => tab.plan.wasm.restore(...ports, name, entropy, Date.now(), partial), signal)) return;
-      throw invalid("options.storage: the new room needs an empty store; keep one for each `cluster`");
+      const wait = await settle(() => tab.plan.wasm.restore(...ports, name, entropy, Date.now(), partial), signal);
+      if (wait === undefined) {
+        throw invalid("options.storage: the new room needs an empty store; keep one for each `cluster`");
+      }
+      holdersStop += wait;
     } finally {
       await Promise.all([...ports, partial].map((port) => (port?.close(), port?.closed)));
     }
   }, signal);
+  await waitForHolders(tab, holdersStop, signal);
   if (devices.skipped > 0) warn("recover could not copy from every connected device: the new room may lack writes");
   return { ...devices, age: seating.currentAt && Math.max(Date.now() - seating.currentAt, 0) };
 }

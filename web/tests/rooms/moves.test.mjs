@@ -111,7 +111,8 @@ describe("recover()", SUITE, () => {
     await count(host);
     await host.room.createBucket("b");
     await host.room.put("k", 1, { bucket: "b" });
-    await host.room.put("attached", 1, { session: await host.room.openSession({ ttl: 600_000 }) });
+    await host.room.put("attached", 1, { session: await host.room.openSession({ ttl: 6_000 }) });
+    await host.room.set("beat", 1, { ttl: 600_000 });
     const guest = await open();
     const token = await guest.room.lock("l", ({ fencingToken }) => fencingToken);
     await assert.rejects(guest.room.recover(ownBus()), { code: "InvalidArgument", message: /has a quorum/ });
@@ -128,7 +129,9 @@ describe("recover()", SUITE, () => {
     assert.notEqual(room.ticket, old.ticket);
     assert.equal((await old.closed).code, "Closed");
     assert.deepEqual([await count({ room }), (await room.get("k", { bucket: "b" })).value], [2, 1]);
-    assert.equal(await room.get("attached"), undefined);
+    assert.equal((await room.update("beat", (old) => old + 1, { ttl: 600_000 })).value, 2);
+    // It stays taken for another TTL.
+    await until(async () => (await room.get("attached")) === undefined);
     assert.ok((await room.lock("l", ({ fencingToken }) => fencingToken)) > token + 2 ** 50);
     await assert.rejects(room.put("large", "x".repeat(200)), { code: "TooLarge" });
   });

@@ -3,12 +3,17 @@
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use futures::future::join_all;
 use futures::{Stream, StreamExt, stream};
 
 use crate::api::call::{Call, Caller, timeout_method, unexpected};
 use crate::api::watch::key::Items;
+use crate::codec::{Hex, Quoted, Reader};
 use crate::types::{Error, KeyId, SavedKey};
 use crate::wire::{Op, Outcome};
+
+/// How many vacant keys are read at once.
+const CONCURRENT_READS: usize = 64;
 
 /// A stream of the keys in a consistent snapshot. Created by [`Cluster::backup`](crate::Cluster::backup).
 #[must_use = "a stream does nothing until it is polled"]
@@ -70,6 +75,9 @@ impl Reading {
             }
             match self.call.run(Op::Backup { number: self.number, after: self.after.clone() }).await? {
                 Outcome::Backup { number, keys, more } => {
+                    if !SavedKey::has_ttl_keys(number) {
+                        check_vacant(&self.call, &keys).await?;
+                    }
                     self.number = Some(number);
                     self.more = more && !keys.is_empty();
                     self.page = keys.into_iter();
@@ -78,4 +86,35 @@ impl Reading {
             }
         }
     }
+}
+
+/// Fails if a seat of 0.1.2 has listed a key with a TTL as vacant. Its present value may be later than the snapshot, so
+/// that cannot take its place.
+async fn check_vacant(call: &Call, page: &[SavedKey]) -> Result<(), Error> {
+    for keys in page.chunks(CONCURRENT_READS) {
+        let mut reads = Vec::new();
+        for key in keys {
+            if key.entry.is_none() && !key.id.is_system() {
+                reads.push(check_key(call, key));
+            }
+        }
+        join_all(reads).await.into_iter().collect::<Result<(), Error>>()?;
+    }
+    Ok(())
+}
+
+async fn check_key(call: &Call, vacant: &SavedKey) -> Result<(), Error> {
+    let Some(found) = call.state(Op::Get { id: vacant.id.clone() }).await?.found else { return Ok(()) };
+    // An entry from after the snapshot has at least the saved generation.
+    let is_missing = found.generation() < vacant.generation && found.owner().is_some();
+    if !is_missing || !SavedKey::keeps(&vacant.id, found.entry()) {
+        return Ok(());
+    }
+    let key = vacant.id.key();
+    let key = Reader::new(key).text().map_or_else(|_| Hex(key).to_string(), |text| Quoted(text).to_string());
+    let why = format!(
+        "a seat of 0.1.2 would leave the key {key} out of this backup, because it has a TTL: upgrade the seats \
+         first, or use a client of 0.1.2 for a backup without such keys"
+    );
+    Err(Error::Refused { why })
 }

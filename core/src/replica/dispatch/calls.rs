@@ -128,13 +128,7 @@ impl Replica {
             }
         }
         if let Op::Backup { number: Some(number), after } = request.op {
-            return self.backups.readers.request(
-                cx,
-                &mut self.registers.table.records,
-                origin,
-                number,
-                after,
-            );
+            return self.backups.readers.request(cx, &mut self.registers.table, origin, number, after);
         }
         self.requests.start(cx, self.peers.electorate(), &mut self.registers, &mut self.watches, request);
     }

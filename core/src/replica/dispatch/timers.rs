@@ -92,7 +92,7 @@ impl Replica {
             }
             Timer::Again(call) => self.remote.call_again(cx, electorate, call),
             Timer::Pause => {} // Pauses advance after every input.
-            Timer::ReadBackups => self.backups.readers.serve(cx, self.registers.records()),
+            Timer::ReadBackups => self.backups.readers.serve(cx, &self.registers.table),
             Timer::Retention => self.expire_rows(),
             Timer::Heartbeat => self.sessions.heartbeat_due(cx, electorate),
             Timer::CollectedHeartbeats => self.handle_collected_heartbeats(),

@@ -12,6 +12,7 @@ use crate::codec::encode;
 use crate::paxos::{Acceptor, AcceptorState};
 use crate::random::Random;
 use crate::replica::peers::Membership;
+use crate::replica::policy::size::row_size;
 use crate::replica::registers::{Row, rosters};
 use crate::rules::Rules;
 use crate::sorted::Gather;
@@ -168,6 +169,24 @@ impl Contents {
         entry.leases.iter().any(|lease| self.has_ended(lease) || erased.contains(lease))
     }
 
+    /// Whether the entry has a TTL session whose state is in none of these stores.
+    fn lacks_ttl(&self, entry: &Entry) -> bool {
+        let mut sessions = entry.leases.iter().filter_map(Lease::session);
+        sessions.any(|session| {
+            session.has_ttl() && self.rows.get(&session.state_key()).and_then(latest).is_none()
+        })
+    }
+
+    /// The latches of the keys that have a TTL.
+    pub(super) fn key_latches(&self) -> BTreeSet<Lease> {
+        let mut latches = BTreeSet::new();
+        for entry in self.rows.values().filter_map(latest) {
+            let named = entry.leases.iter().filter_map(|lease| lease.session()?.key_latch());
+            latches.extend(named.filter(|latch| entry.leases.contains(latch)));
+        }
+        latches
+    }
+
     /// How long an owner may rely on a session without a TTL, once these stores have stopped.
     pub(super) fn grace(&self) -> Duration {
         let is_extended = self.in_force().any(|(id, _)| id.is_in(EXTENSIONS));
@@ -176,7 +195,7 @@ impl Contents {
 
     /// Returns the keys in listing order, each with its last accepted or learned entry unless that has ended.
     pub fn keys(&self) -> impl Iterator<Item = SavedKey> {
-        let erased = self.erased();
+        let (erased, key_latches) = (self.erased(), self.key_latches());
         self.rows.iter().filter_map(move |(id, acceptor)| {
             if *id == SavedKey::floor_id() {
                 // The store may have learned a floor without having voted under it yet.
@@ -189,10 +208,11 @@ impl Contents {
                 return None;
             }
             match latest(acceptor) {
-                Some(entry) if self.has_ended_lease(entry, &erased) => {
-                    SavedKey::new(id, generation.next(), None)
+                Some(entry) if self.has_ended_lease(entry, &erased) || self.lacks_ttl(entry) => {
+                    SavedKey::vacant(id, generation.next())
                 }
-                entry => SavedKey::new(id, generation, entry),
+                Some(entry) => SavedKey::new(id, generation, entry, &|latch| key_latches.contains(latch)),
+                None => SavedKey::vacant(id, generation),
             }
         })
     }
@@ -255,8 +275,15 @@ pub(crate) fn clock_warning(unix: Duration, keys: &[SavedKey]) -> Option<&'stati
     clock_above(unix, highest).is_none().then_some(WRONG_CLOCK)
 }
 
+/// The bytes that these keys have taken of their cluster's quota.
+#[doc(hidden)]
+pub fn saved_size(keys: &[SavedKey]) -> u64 {
+    keys.iter().map(|key| u64::from(row_size(&key.id, key.entry.as_ref()))).sum()
+}
+
 /// The records of the store in seat 1 of a new one-seat cluster that has these keys. The last record identifies the
 /// store, which cannot be opened without it. `entropy` must come from a real random source.
+/// The store has no timers, so each key with a TTL gets all of that from when a node first runs on it.
 ///
 /// `unix` is the wall clock time since 1970. Fencing tokens continue from that time in microseconds, so they are above
 /// those of the original cluster and of every earlier restore. If `unix` is implausible or behind the saved tokens,
@@ -344,5 +371,7 @@ fn with_new_revision(entry: Entry, unix: Duration) -> Entry {
 fn row(key: SavedKey, change: u64) -> Record {
     let state = key.entry.map_or(AcceptorState::Empty {}, |entry| AcceptorState::Learned { entry });
     let row = Row { acceptor: Acceptor { generation: key.generation, promised: None, state }, change };
-    Record { key: encode(&key.id), value: encode(&row) }
+    let mut value = encode(&row);
+    value.shrink_to_fit(); // A whole store of these may be in memory.
+    Record { key: encode(&key.id), value }
 }

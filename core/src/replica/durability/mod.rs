@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `store` | The store's identity, loading it, and building batches |
 //! | `contents` | Reading and creating stores while no node has them open |
-//! | `succession` | The first store of a cluster that instances recover |
+//! | `succession` | The first store of a cluster that is made from surviving stores |
 //! | `catch_up` | Learning the decisions that other seats know |
 //! | `syncs` | Learning everything that was chosen before some moment |
 //! | `reports` | The fast path of a sync |
@@ -30,12 +30,12 @@ mod ttl_timers;
 
 pub(crate) use catch_up::CatchUp;
 pub(crate) use contents::clock_warning;
-pub use contents::{Contents, new_store_at};
+pub use contents::{Contents, new_store_at, saved_size};
 pub(crate) use digests::Digests;
 pub(crate) use round_zero::RoundZero;
 pub(crate) use stall::Stall;
 pub(crate) use store::{Expected, Store, created_for, has_never_run};
 pub use store::{stored_acceptor, stored_epoch, stored_key};
-pub(crate) use succession::FirstStore;
+pub use succession::FirstStore;
 pub(crate) use syncs::Syncs;
 pub(crate) use ttl_timers::{TtlTimers, revision_of};

@@ -1,8 +1,8 @@
-//! The first store of a cluster that takes over from running instances.
+//! The first store of a cluster that is made from the surviving stores of another.
 //!
-//! Unlike after a restore, the old cluster's holders may still be at work, so the recovery waits for the longest grace
-//! or TTL. A TTL can be a day, and beyond a minute only the keys that such sessions hold stay taken. They pass to new
-//! sessions with the same TTL, which nobody renews: the old ones may have held keys that the stores do not show.
+//! The old cluster's holders may still be at work, so every caller first waits for the longest grace or TTL. A TTL can
+//! be a day, and beyond a minute only the keys that such sessions hold stay taken. They pass to new sessions with the
+//! same TTL, which nobody renews: the old ones may have held keys that the stores do not show.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,16 +20,27 @@ use crate::types::{
 const MAX_TTL_WAIT: Duration = Duration::from_secs(60);
 
 /// The records of a new cluster's only store.
-pub(crate) struct FirstStore {
+#[doc(hidden)]
+pub struct FirstStore {
     pub(crate) cluster: ClusterId,
     pub(crate) records: Vec<Record>,
 }
 
 impl FirstStore {
     /// How long the old stores must have been stopped before the new one runs.
-    pub(crate) fn wait_for_holders(old: &Contents) -> Duration {
-        let ttl = ttls(old).into_values().max().unwrap_or_default().min(MAX_TTL_WAIT);
+    pub fn wait_for_holders(old: &Contents) -> Duration {
+        let key_latches = old.key_latches();
+        // The session of a key with a TTL has no holder.
+        let held = states(old)
+            .filter(|(session, state)| !session.is_of_key(state, &|latch| key_latches.contains(latch)));
+        let ttl =
+            held.map(|(_, state)| SessionInfo::of(state).ttl).max().unwrap_or_default().min(MAX_TTL_WAIT);
         old.grace().max(ttl + SessionInfo::margin(ttl))
+    }
+
+    /// The records of the store that replaces `old`. The arguments are as for [`new_store_at`](super::new_store_at).
+    pub fn replacing(name: &str, entropy: [u8; 32], unix: Duration, old: &Contents) -> Vec<Record> {
+        Self::new(name, &mut Random::new(entropy, 0), unix, Some(old)).records
     }
 
     /// Fencing tokens continue from `unix`, the wall clock time.
@@ -38,7 +49,8 @@ impl FirstStore {
         entropy.chunks_mut(16).for_each(|half| half.copy_from_slice(&random.name()));
         let held = old.map(held_with_ttl).into_iter().flatten().flat_map(|(id, (ttl, mut entry))| {
             let session = SessionId::of_nonce(random.name(), false);
-            entry.leases.retain(|lease| lease.session().is_none());
+            let holders: Vec<Lease> = entry.holders().map(SessionId::lease).collect();
+            entry.leases.retain(|lease| !holders.contains(lease));
             entry.leases.push(session.lease());
             [(session.state_key(), session.state_entry(ttl, None, RequestId(random.name()))), (id, entry)]
         });
@@ -53,21 +65,20 @@ impl FirstStore {
     }
 }
 
-/// The TTL sessions, except those of keys with an expiry of their own, which have no holder.
-fn ttls(old: &Contents) -> BTreeMap<SessionId, Duration> {
-    let is_state = |(id, state): (&KeyId, &Entry)| {
-        let session = SessionId::of_state(id).filter(|_| !state.is_state_of_key_session())?;
-        Some((session, SessionInfo::of(state).ttl))
-    };
-    old.in_force().filter_map(is_state).collect()
+/// The TTL sessions, with their states.
+fn states(old: &Contents) -> impl Iterator<Item = (SessionId, &Entry)> {
+    old.in_force().filter_map(|(id, state)| Some((SessionId::of_state(id)?, state)))
 }
 
-/// The keys that those sessions hold, with the longest TTL of each.
+/// The keys that clients hold through those sessions, with the longest TTL of each.
 fn held_with_ttl(old: &Contents) -> BTreeMap<KeyId, (Duration, Entry)> {
-    let (ttls, mut held) = (ttls(old), BTreeMap::new());
+    let ttls: BTreeMap<SessionId, Duration> =
+        states(old).map(|(session, state)| (session, SessionInfo::of(state).ttl)).collect();
+    let mut held = BTreeMap::new();
     for (id, entry) in old.in_force() {
-        let sessions = entry.leases.iter().filter_map(Lease::session);
-        let Some(ttl) = sessions.filter_map(|session| ttls.get(&session).copied()).max() else { continue };
+        let Some(ttl) = entry.holders().filter_map(|session| ttls.get(&session).copied()).max() else {
+            continue;
+        };
         let Some((id, entry)) = stand_in(id, entry) else { continue };
         let (longest, _) = held.entry(id).or_insert((ttl, entry));
         *longest = ttl.max(*longest);

@@ -77,7 +77,7 @@ impl Backups {
             }
             Verdict::Finished => {
                 if let Some(number) = self.unconfirmed.take() {
-                    self.readers.add(cx, &mut registers.table.records, number, self.requests.remove(0));
+                    self.readers.add(cx, &mut registers.table, number, self.requests.remove(0));
                 }
                 cx.timers.set(cx.now, Timer::Pause); // For the next request.
             }

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use crate::replica::client;
-use crate::replica::registers::{Cut, Records};
+use crate::replica::registers::{Cut, Records, Table};
 use crate::replica::runtime::{Context, Event, Origin, Page, Timer};
 use crate::replica::time::constants::readers::{IDLE_AFTER, NEXT_PAGE};
 use crate::types::{Error, KeyId};
@@ -61,12 +61,13 @@ impl Reader {
     }
 
     /// Answers the pending request, or continues in a later turn: clients take an empty page for the end.
-    fn serve(&mut self, cx: &mut Context, records: &Records) {
+    fn serve(&mut self, cx: &mut Context, table: &Table) {
+        let records = &table.records;
         let cut = records.cuts.iter().find(|cut| cut.number == self.number);
         let Some((cut, (origin, after))) = cut.zip(self.pending.clone()) else { return };
         self.last_read = cx.now;
         let (mut keys, mut page, mut more) = (Vec::new(), Page::new(&cx.settings), false);
-        for (visited, (id, key)) in records.saved_keys(cut, &after).enumerate() {
+        for (visited, (id, key)) in records.saved_keys(cut, &after, &table.leases).enumerate() {
             let is_full = key.as_ref().is_some_and(|key| !page.add(id.bytes(), key.entry.as_ref()));
             keys.extend(key.filter(|_| !is_full));
             more = is_full || visited == MAX_VISITED;
@@ -84,22 +85,22 @@ impl Reader {
 
 impl Readers {
     /// Starts to serve a confirmed cut.
-    pub(super) fn add(&mut self, cx: &mut Context, records: &mut Records, number: u64, origin: Origin) {
+    pub(super) fn add(&mut self, cx: &mut Context, table: &mut Table, number: u64, origin: Origin) {
         if self.0.len() == MAX_READERS
             && let Some(least) = self.least_useful()
         {
-            self.remove(cx, records, least);
+            self.remove(cx, &mut table.records, least);
         }
         let pending = Some((origin, Cut::start()));
         let mut reader = Reader {
             number,
             last_read: cx.now,
-            store: records.size.used(),
+            store: table.records.size.used(),
             has_begun: false,
             is_complete: false,
             pending,
         };
-        reader.serve(cx, records);
+        reader.serve(cx, table);
         self.0.push(reader);
     }
 
@@ -117,24 +118,24 @@ impl Readers {
     pub(crate) fn request(
         &mut self,
         cx: &mut Context,
-        records: &mut Records,
+        table: &mut Table,
         origin: Origin,
         number: u64,
         after: Option<KeyId>,
     ) {
         let after = after.unwrap_or_else(Cut::start);
         if let Some(reader) = self.0.iter_mut().find(|reader| reader.number == number && reader.has_begun)
-            && records.cuts.iter_mut().any(|cut| cut.number == number && cut.advance(&after))
+            && table.records.cuts.iter_mut().any(|cut| cut.number == number && cut.advance(&after))
         {
             reader.pending = Some((origin, after));
-            return reader.serve(cx, records);
+            return reader.serve(cx, table);
         }
         client::respond(&mut cx.outbox, origin, gone());
     }
 
     /// Continues the pending requests.
-    pub(crate) fn serve(&mut self, cx: &mut Context, records: &Records) {
-        self.0.iter_mut().for_each(|reader| reader.serve(cx, records));
+    pub(crate) fn serve(&mut self, cx: &mut Context, table: &Table) {
+        self.0.iter_mut().for_each(|reader| reader.serve(cx, table));
     }
 
     /// Drops an idle backup, or the one that was read least recently if all take too much memory.

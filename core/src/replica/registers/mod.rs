@@ -30,7 +30,7 @@ use crate::replica::runtime::Outbox;
 use crate::rules::Rules;
 use crate::sorted::{Gather, sort_by};
 use crate::transport::LinkId;
-use crate::types::{Entry, Error, Generation, KeyId, KeyVersion, Lease, Register, Seat, Value};
+use crate::types::{Entry, Error, Generation, KeyId, KeyVersion, Lease, Register, SavedKey, Seat, Value};
 use crate::wire::{Announcement, Message};
 
 pub(crate) use in_flight::attempt::Attempt;
@@ -320,7 +320,7 @@ impl Registers {
 
     /// Fixes a view of all keys for a backup, and returns its number.
     pub(crate) fn cut(&mut self, cx: &mut Context) -> u64 {
-        let (number, records) = (cx.random.number(), &mut self.table.records);
+        let (number, records) = (SavedKey::backup_number(cx.random.number()), &mut self.table.records);
         let unfinished = self.undecided.slots(&self.attempts).filter(|_| cx.rules.backups_apply_tombstones());
         let erased = unfinished.filter_map(|slot| records.get(slot)?.held().newest_learned()?.erased_lease());
         let change =

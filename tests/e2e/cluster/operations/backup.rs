@@ -53,10 +53,11 @@ fn a_backup_becomes_a_new_cluster_which_the_old_one_s_members_do_not_join() {
         cluster.run(1, &["put", "erased", "1", "--erasable"]).done();
         cluster.run(1, &["erase", "erased"]).done();
     }
+    cluster.run(1, &["set", "banned", "1", "--ttl", "24h"]).done();
     let file = cluster.folder().join("backup").display().to_string();
-    assert_eq!(cluster.json(2, &["backup", &file])["keys"], 1);
+    assert_eq!(cluster.json(2, &["backup", &file])["keys"], 2);
     let about = run(&["inspect", &file, "--json"]).done().json();
-    assert_eq!((&about["kind"], &about["keys"], &about["vacant"]), (&"backup".into(), &1.into(), &1.into()));
+    assert_eq!((&about["kind"], &about["keys"], &about["vacant"]), (&"backup".into(), &2.into(), &1.into()));
     (1..=3).for_each(|seat| cluster.kill(seat));
 
     let data = cluster.folder().join("new").display().to_string();
@@ -68,6 +69,7 @@ fn a_backup_becomes_a_new_cluster_which_the_old_one_s_members_do_not_join() {
     );
     cluster.start_by(&cluster.arguments(1).with("--data", &data));
     assert_eq!(cluster.run(1, &["get", "kept"]).done().line(), r#"{"a":[1,2.5]}"#);
+    assert_eq!(cluster.json(1, &["get", "banned", "--show-expiry"])["ttl_ms"], 24 * 3_600_000);
     let token = cluster.json(1, &["put", "erased", "2", "--erasable"])["generation"].as_u64().unwrap();
     assert!(token >= 1 << 40, "none that was given since is given again");
 
@@ -87,21 +89,6 @@ fn a_backup_becomes_a_new_cluster_which_the_old_one_s_members_do_not_join() {
     });
     cluster.run(1, &["resize", "3"]).done();
     cluster.unharmed();
-}
-
-#[test]
-fn backup_warns_only_if_it_leaves_keys_out() {
-    let cluster = Cluster::up(&[]);
-    let file = cluster.folder().join("backup").display().to_string();
-    for command in
-        [&["put", "kept", "1"][..], &["set", "erased", "1"], &["erase", "erased"], &["backup", &file]]
-    {
-        cluster.run(1, command).done();
-    }
-    cluster.run(1, &["set", "banned", "1", "--ttl", "24h"]).done();
-    let printed = cluster.run(1, &["backup", &file]);
-    assert!(printed.status == Some(0) && printed.line().starts_with("1 key, "), "{printed:?}");
-    assert!(printed.err.concat().contains("leaves out the keys that have a TTL"), "{printed:?}");
 }
 
 #[test]
@@ -170,8 +157,11 @@ fn a_backup_goes_through_pipes_and_links() {
     cluster.run(1, &["backup", &path("link")]).done();
     let backup = std::fs::read(path("linked")).unwrap();
     assert_eq!(Process::start(&["inspect", "-", "--list"], &backup).end().done().line(), "kept");
-    Process::start(&["restore", "-", "--data", &path("new")], &backup).end().done();
+    let restore = ["restore", "-", "--data", &path("new"), "--cluster", "it's\x1b[2J"];
+    let restored = Process::start(&restore, &backup).end().done();
+    assert!(restored.line().contains(r"--cluster $'it\'s\u001b[2J'"), "{restored:?}");
     assert_eq!(run(&["inspect", &path("new"), "--list"]).done().line(), "kept");
+    assert!(run(&["inspect", &path("new")]).done().text().contains(r"it's\u001b[2J"));
 }
 
 #[test]
@@ -179,7 +169,7 @@ fn what_is_left_of_a_cluster_without_a_quorum_becomes_a_new_one() {
     let mut cluster = Cluster::up(&[]);
     // Without seat 2 a put is on the disk of seat 3 before it is answered.
     cluster.kill(2);
-    cluster.run(1, &["put", "kept", "1"]).done();
+    cluster.run(1, &["set", "kept", "1", "--ttl", "24h"]).done();
     let (old, data) =
         (cluster.data(3).display().to_string(), cluster.folder().join("new").display().to_string());
     let in_use = run(&["inspect", &old]).failed(1).to_owned();
@@ -192,7 +182,19 @@ fn what_is_left_of_a_cluster_without_a_quorum_becomes_a_new_one() {
     assert_eq!(restored.status, Some(0), "{restored:?}");
     assert!(restored.err[0].contains("1 of 3 seats are not a quorum"), "{restored:?}");
     cluster.start_by(&cluster.arguments(1).with("--data", &data));
-    assert_eq!(cluster.run(1, &["put", "kept", "2"]).done().line(), "1");
+    let kept = cluster.json(1, &["get", "kept", "--show-expiry"]);
+    assert_eq!((&kept["value"], &kept["ttl_ms"]), (&1.into(), &(24 * 3_600_000).into()));
+}
+
+#[test]
+fn a_huge_file_in_the_place_of_a_store_is_refused_unread() {
+    for name in ["log-1", "store.redb", "store-000001-000001.log"] {
+        let folder = tempfile::tempdir().unwrap();
+        // It is sparse, and larger than any machine's memory.
+        std::fs::File::create(folder.path().join(name)).unwrap().set_len(1 << 40).unwrap();
+        let refused = run(&["inspect", &folder.path().display().to_string()]);
+        assert!(refused.failed(1).contains("damaged"), "{refused:?}");
+    }
 }
 
 #[test]

@@ -65,7 +65,11 @@ fn the_previous_release_restores_a_backup_of_this_one() {
     let before = &*history::program();
     let mut cluster = Cluster::up(&[]);
     cluster.run(1, &["put", "kept", "1"]).done();
-    let file = cluster.folder().join("backup").display().to_string();
+    cluster.run(1, &["set", "beat", "1", "--ttl", "24h"]).done();
+    let (file, at) = (cluster.folder().join("backup").display().to_string(), cluster.address(1));
+    let by_old_client =
+        Process::start_by(&instead(before), &["backup", &file, "--at", &at], b"").end().done();
+    assert!(by_old_client.line().starts_with("2 keys, "), "{by_old_client:?}");
     cluster.run(1, &["backup", &file]).done();
     (1..=3).for_each(|seat| cluster.kill(seat));
     std::fs::remove_dir_all(cluster.data(1)).unwrap();
@@ -73,6 +77,12 @@ fn the_previous_release_restores_a_backup_of_this_one() {
     Process::start_by(&instead(before), &restore, b"").end().done();
     cluster.start_program(1, before).seats(true, 1);
     assert_eq!(cluster.json(1, &["get", "kept"])["value"], 1);
+    assert_eq!(cluster.json(1, &["get", "beat", "--show-expiry"])["ttl_ms"], 24 * 3_600_000);
+
+    // That seat leaves keys with a TTL out of a backup.
+    assert!(cluster.run(1, &["backup", &file]).failed(1).contains(r#"the key "beat""#));
+    cluster.run(1, &["erase", "beat"]).done();
+    cluster.run(1, &["backup", &file]).done();
 }
 
 #[test]

@@ -53,6 +53,7 @@ const BY_STEPS: &[&str] = &[
     "unknown_after_end",
     "drain_before_freeze",
     "catch_up_before_freeze",
+    "backups_keep_ttl_keys",
     "retired_latches_show_no_win",
     "only_first_tries_carry",
     "vacancy_follows_the_get",

@@ -5,6 +5,7 @@ use super::changes::Changes;
 use super::cut::Cut;
 use super::held::Held;
 use super::index::Index;
+use super::leases::Leases;
 use super::marks::Marks;
 use super::order::{Order, Selection};
 use super::slab::Slab;
@@ -488,11 +489,12 @@ impl Records {
         &'a self,
         cut: &'a Cut,
         after: &'a KeyId,
+        leases: &'a Leases,
     ) -> impl Iterator<Item = (&'a KeyId, Option<SavedKey>)> {
         let records = self
             .keys_from(after.clone())
             .filter_map(move |(id, slot)| self.get(slot).filter(|_| id != after));
-        cut.merge(after, records.map(|record| (&record.id, &record.held, record.change)), |lease| {
+        cut.merge(after, records.map(|record| (&record.id, &record.held, record.change)), leases, |lease| {
             self.has_ended(lease)
         })
     }
