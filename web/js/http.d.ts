@@ -1,16 +1,16 @@
-import type { Disposes, EraseReport, Expiry, ListOptions, MaybeStale, SlidingOptions } from "./types/cluster.js";
+import type { Disposes, EraseReport, Expiry, ListOptions, SlidingOptions } from "./types/cluster.js";
 import type { LeaveOptions } from "./types/cluster.js";
 import type { Resets } from "./types/reset.js";
 
 export type { Expiry, LeaveOptions };
 
-/** A key: most are strings. */
+/** A key: any value without `undefined` in it; most are strings. */
 export type Key = unknown;
 
 /** Milliseconds. */
 export type Milliseconds = number;
 
-/** The value of a key. See `ConnectOptions.typed` for values that JSON lacks. */
+/** The value of a key, with the types of the other entry points. */
 export interface Found<T = unknown> {
   value: T;
   /** The fencing token: higher for each new entry of the key. A swap does not change it. */
@@ -72,8 +72,11 @@ export interface PutOptions extends KeyOptions {
   boundTo?: Key;
   /** The bucket of `boundTo`. Defaults to the unnamed bucket. */
   boundToBucket?: string | undefined;
-  /** The same as `expiresIn`: a duration, whereas the other entry points take a moment. */
-  until?: Milliseconds | undefined;
+  /**
+   * The key is vacant at this moment, by this machine's clock: a `Date`, or milliseconds since 1970, which are at least
+   * 10¹². A write whose moment has passed rejects with `LeaseEnded`.
+   */
+  until?: Date | Milliseconds | undefined;
   /** Anyone may `erase` the entry. */
   erasable?: boolean | undefined;
   /** The key is vacant once this session has ended: that of a lock, for example. */
@@ -85,12 +88,10 @@ export interface PutOptions extends KeyOptions {
 /** `PutOptions` that also accept a `Session`. */
 export type WriteOptions = Omit<PutOptions, "session"> & { session?: Session | string | undefined };
 
-/** `WriteOptions` that also accept an expiry as text or as a `Date`. */
-export interface EntryOptions extends Omit<WriteOptions, "expiresIn" | "until"> {
+/** `WriteOptions` that also accept a duration as text. */
+export interface EntryOptions extends Omit<WriteOptions, "expiresIn"> {
   /** The key is vacant after this long: milliseconds, or text such as `"10s"`. */
   expiresIn?: Milliseconds | `${number}${"ms" | "s" | "m" | "h" | "d"}` | undefined;
-  /** The key is vacant at this `Date`, by this machine's clock. A number is a duration, like `expiresIn`. */
-  until?: Date | Milliseconds | undefined;
 }
 
 /** For `get`. */
@@ -117,7 +118,7 @@ export interface EraseOptions extends KeyOptions {
 /** For `lock` and `campaign`. */
 export interface HoldOptions extends CallOptions {
   /**
-   * How long the claim lasts after each renewal. Defaults to 10 s, and is clamped to between 1 s and 1 hour. The timers
+   * How long the claim lasts after each renewal. Defaults to 10 s, and must be from 1 s to 24 hours. The timers
    * of a hidden page can be a second late, so it needs several seconds.
    */
   ttl?: Milliseconds | undefined;
@@ -218,13 +219,14 @@ export interface Client extends Disposes {
   swap<T>(key: Key, version: Version, value: T, options?: KeyOptions & SlidingOptions): Promise<Revised<T> | undefined>;
   /**
    * Reads the key, calls `change` and swaps the result in, until a swap wins or a given `timeout` has passed. A vacant
-   * key is created, with the leases. `change` may run several times, but at most one result takes effect.
+   * key is created, with the leases. `change` may run several times, but at most one result takes effect. It must
+   * return the new value: `undefined` is refused.
    */
   update<T>(
     key: Key,
     change: (old: T | undefined) => T | PromiseLike<T>,
     options?: Omit<EntryOptions, "erasable" | "mutable"> & SlidingOptions & {
-      /** Starts from the node's own entry, which saves a round trip but can be outdated. */
+      /** With `false`, `change` starts from a quorum's value instead of the node's own, which costs a round trip. */
       guess?: boolean;
     },
   ): Promise<Revised<T>>;
@@ -240,7 +242,7 @@ export interface Client extends Disposes {
   keys<T = unknown>(
     prefix?: string,
     options?: KeyOptions & ListOptions,
-  ): AsyncGenerator<Found<T> & { key: Key; owner?: string }, void> & MaybeStale;
+  ): AsyncGenerator<Found<T> & { key: Key; owner?: string }, void>;
   /** The states of a key, now and as they change. Connects again when the connection breaks. */
   watch<T = unknown>(key: Key, options?: WatchOptions & { from?: number | undefined }): AsyncGenerator<State<T>, never>;
   /** The states of all keys that begin with `prefix`. */
@@ -293,12 +295,10 @@ export interface Client extends Disposes {
 export interface ConnectOptions {
   pass?: string | undefined;
   /**
-   * Encodes keys and values exactly as the other entry points do. Otherwise keys are JSON, and values are JSON with
-   * `Map`, `Set` and typed arrays; any other stored item is read as `{ $cbor: "…" }`, with its bytes in hexadecimal.
+   * With `false`, keys are converted to JSON instead of being encoded as in the other entry points, so that a `Date`
+   * names the same key as its text. It does not affect values.
    */
   typed?: boolean | undefined;
-  /** Refuses unknown, invalid and contradictory options with `InvalidArgument`. Otherwise some calls only warn. */
-  strict?: boolean | undefined;
   /** Makes open watches throw `Closed` after `leave()`, so that the code after their loops does not run. */
   throwOnLeave?: boolean | undefined;
   /**

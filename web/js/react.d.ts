@@ -14,16 +14,16 @@ export function useCluster(
 export function useCluster(
   join: (name: string, options?: JoinOptions) => Promise<Cluster>,
   name: "",
-  options: { ticket: `pass1.${string}`; http?: string; strict?: boolean } &
+  options: { ticket: `pass1.${string}`; http?: string } &
     Pick<JoinOptions, "throwOnLeave" | "defaultTimeout">,
 ): Client | undefined;
 /**
  * This tab's membership of the cluster of that name; `undefined` until it has joined. `join` is that of the build that the page
  * uses: `"paxoskv"`, `"paxoskv/lite"`, `"paxoskv/ws"` or `"paxoskv/libp2p"`.
  *
- * Components that name the same cluster share one membership, with the options of the first of them, also in StrictMode. The tab
- * leaves when the last one is unmounted, and joins again when the page is restored or the site's data was cleared.
- * Where it cannot join, the
+ * Components that name the same cluster share one membership, also in StrictMode. An option that differs from the
+ * first component's is an `InvalidArgument`, except `timeout` and `signal`. The tab leaves when the last one is
+ * unmounted, and joins again when the page is restored or the site's data was cleared. Where it cannot join, the
  * `PaxosError` is thrown while rendering, for an error boundary.
  */
 export function useCluster(
@@ -91,7 +91,7 @@ export interface RoomState {
 
 /**
  * Creates or joins a room, and follows each recovery of it. Components that name the same room share one membership,
- * with the options of the first, and the last one to unmount leaves. It waits while `rooms` is `undefined`.
+ * so their options must not differ, and the last one to unmount leaves. It waits while `rooms` is `undefined`.
  */
 export function useRoom(rooms: Rooms | undefined, options: UseRoomOptions): RoomState;
 /** Shows the state of a room that the application has opened, and follows each recovery. Unmounting does not leave. */

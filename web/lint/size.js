@@ -7,7 +7,7 @@ import { gzipSync } from "node:zlib";
 import { buildSync } from "esbuild";
 
 /** In bytes. */
-const BUDGET = 16_000;
+const BUDGET = 16_500;
 
 const entry = fileURLToPath(new URL("../js/lite.js", import.meta.url));
 const { outputFiles } = buildSync({ entryPoints: [entry], bundle: true, minify: true, format: "esm", write: false });

@@ -9,8 +9,9 @@ const CONTAINER = /^(Object|Array|Map|Set|(Big)?(Int|Uint|Float)\d+(Clamped)?Arr
 /** Deeper values are taken for cycles. */
 const MAX_DEPTH = 64;
 
-/** @type {(value: any, depth?: number) => unknown} */
-export function pack(value, depth = 0) {
+/** @type {(value: any, check?: (part: unknown) => unknown, depth?: number) => unknown} `check` sees each part first. */
+export function pack(value, check, depth = 0) {
+  check?.(value);
   const tag = tagOf(value);
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (value === undefined) return [];
@@ -19,7 +20,7 @@ export function pack(value, depth = 0) {
   if (depth === MAX_DEPTH || !CONTAINER.test(tag)) {
     throw invalid(`value: presence cannot hold a ${depth === MAX_DEPTH ? "cycle" : tag}; use plain data`);
   }
-  return [tag, Array.from(tag === "Object" ? Object.entries(value) : value, (item) => pack(item, depth + 1))];
+  return [tag, Array.from(tag === "Object" ? Object.entries(value) : value, (item) => pack(item, check, depth + 1))];
 }
 
 /** @type {(packed: unknown) => unknown} */

@@ -3,8 +3,9 @@
 // A member holds a Web Lock whose name has its address and its value. So nothing is written to disk, a busy tab delays
 // no list, and the browser removes a tab that crashes. A channel tells watchers of new locks.
 
-import { PaxosError, ignore } from "../common/errors.js";
+import { ignore } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
+import { sizeCheck } from "../common/sizes.js";
 import { firstAborted, onAbort } from "../common/waiting.js";
 import { locks } from "./lock_manager.js";
 import { pack, unpack } from "./presence_values.js";
@@ -45,8 +46,9 @@ export class TabPresence {
   /** @type {Presence} What callers get. */
   handle = {
     set: async (value, options) => {
-      const packed = pack(value);
-      if (JSON.stringify(packed).length > MAX_VALUE) throw new PaxosError("TooLarge", "value: too large for presence");
+      const check = () => sizeCheck("presence value", MAX_VALUE);
+      const packed = pack(value, check());
+      check()(JSON.stringify(packed));
       await this.#host.call(options, () => ((this.#value = packed), this.#update()));
     },
     list: async (options) => this.#host.call(options, async () => this.#show(await this.#entries())),

@@ -38,18 +38,23 @@ export function isAlteredByJson(value) {
 }
 
 /**
- * Whether a key or any part of it is ambiguous.
- * @param {unknown} key
- * @param {(value: unknown) => boolean} [test]
+ * Whether `test` holds for a value or any part of it.
+ * @param {unknown} value
+ * @param {(part: unknown) => boolean} test
  * @param {number} [depth]
  * @returns {boolean}
  */
-export function isAmbiguous(key, test = differs, depth = DEPTH) {
-  if (depth < 0 || test(key)) return true;
-  if (typeof key !== "object" || key === null || ArrayBuffer.isView(key)) return false;
-  const members = isA(key, Map) ? [...key].flat() : Array.isArray(key) ? [...key] : Object.values(key);
-  return members.some((member) => isAmbiguous(member, test, depth - 1));
+export function hasPart(value, test, depth = DEPTH) {
+  if (depth < 0 || test(value)) return true;
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return false;
+  const isList = Array.isArray(value) || isA(value, Set);
+  const members = isA(value, Map) ? [...value].flat() : isList ? value : Object.values(value);
+  for (const member of members) if (hasPart(member, test, depth - 1)) return true;
+  return false;
 }
+
+/** @type {(key: unknown, test?: (part: unknown) => boolean) => boolean} */
+export const isAmbiguous = (key, test = differs) => hasPart(key, test);
 
 /**
  * Warns about the first ambiguous key. The key is not logged, since it may be confidential.

@@ -2,6 +2,7 @@
 
 import { checkOnRead } from "./checked_signal.js";
 import { PaxosError, ignore } from "./errors.js";
+import { warnOfOptions } from "./ignored.js";
 import { sleep } from "./sleep.js";
 import { Changes, firstAborted, onAbort } from "./waiting.js";
 import { warn } from "./warn.js";
@@ -138,6 +139,7 @@ export class Drain {
    */
   beforeLeave(options) {
     const time = drainTime(options, this.#makeError);
+    warnOfOptions("leave", options, "drain");
     if (time !== undefined) return this.#run(time);
     for (const { what, callbacks, ended } of this.#claims) {
       if (!callbacks || ended?.aborted) continue;

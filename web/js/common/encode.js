@@ -3,6 +3,7 @@
 
 import { describe, invalid } from "./errors.js";
 import { isA, tagOf } from "./realms.js";
+import { MAX_VALUE, tooLarge } from "./sizes.js";
 
 /** How deep items may nest, the outermost one included. A tag takes a level, too. */
 const DEPTH = 64;
@@ -34,22 +35,32 @@ const utf8 = new TextEncoder();
 /** Whether a text has half of a surrogate pair. In UTF-8 all such halves would be the same. */
 export const isBroken = (text) => /\p{Surrogate}/u.test(text);
 
-/** The data item for a value. `what` it is begins the path to what cannot be written. */
-export function encode(value, what = "value") {
-  const encoder = new Encoder();
+/**
+ * The data item for a value. `what` it is begins the path to what cannot be written. It gives up after `limit` bytes.
+ * With `likeJson`, fields that are `undefined` are omitted, and a long BigInt is written as a plain integer.
+ */
+export function encode(value, what = "value", { limit = MAX_VALUE, likeJson = false } = {}) {
+  const encoder = new Encoder(limit, likeJson);
   try {
     encoder.item(value, DEPTH);
     return encoder.bytes.subarray(0, encoder.length);
   } catch (thrown) {
+    if (thrown === FULL) throw tooLarge(what, limit);
     // A proxy or a getter may throw anything.
     const why = thrown instanceof Unfit ? thrown.message : `it cannot be read: ${describe(thrown)}`;
-    const { path } = encoder;
+    const path = encoder.path.map((step) => (typeof step === "number" ? `[${step}]` : step));
     throw invalid(`${what}${path.slice(0, STEPS).join("")}${path.length > STEPS ? "…" : ""}: ${why}`);
   }
 }
 
 /** Something that has no data item. */
 class Unfit extends Error {}
+
+/** Thrown when the item would exceed the limit. */
+const FULL = Symbol();
+
+/** Whether a BigInt fits in 64 bits, but not in a number. Such an integer is decoded as a BigInt even without a tag. */
+const isLong = (number) => number >= -(2n ** 63n) && number < 2n ** 64n && !Number.isSafeInteger(Number(number));
 
 const className = (value) => value.constructor?.name || "an unnamed class";
 
@@ -65,19 +76,33 @@ function half(number) {
 
 class Encoder {
   bytes = new Uint8Array(64);
+  #view;
   length = 0;
   /** The steps to the item that is being written, and the objects on that way. */
   path = [];
   #around = [];
+  #limit;
+  #likeJson;
+
+  constructor(limit, likeJson) {
+    [this.#limit, this.#likeJson] = [limit, likeJson];
+  }
+
+  /** Call this before copying something that takes at least this many bytes. */
+  #expect(more) {
+    if (this.length + more > this.#limit) throw FULL;
+  }
 
   /** Makes room for so many bytes more, and returns where they begin. */
   #room(more) {
+    this.#expect(more);
     const at = this.length;
     this.length += more;
     if (this.length > this.bytes.length) {
       const before = this.bytes;
-      this.bytes = new Uint8Array(Math.max(this.length, 2 * before.length));
+      this.bytes = new Uint8Array(Math.min(Math.max(this.length, 2 * before.length), this.#limit));
       this.bytes.set(before);
+      this.#view = undefined;
     }
     return at;
   }
@@ -86,7 +111,7 @@ class Encoder {
   #number(first, length, set, number) {
     const at = this.#room(1 + length);
     this.bytes[at] = first;
-    if (length > 0) new DataView(this.bytes.buffer)[set](at + 1, number);
+    if (length > 0) (this.#view ??= new DataView(this.bytes.buffer))[set](at + 1, number);
   }
 
   #head(major, number) {
@@ -104,12 +129,22 @@ class Encoder {
     this.bytes.set(bytes, at);
   }
 
+  #text(text) {
+    this.#expect(text.length);
+    // A call of `TextEncoder` costs as much as a loop over hundreds of characters.
+    if (text.length < 100 && !/[^\0-\x7f]/.test(text)) {
+      this.#head(MAJOR.TEXT, text.length);
+      const start = this.#room(text.length);
+      for (let at = 0; at < text.length; at++) this.bytes[start + at] = text.charCodeAt(at);
+    } else if (isBroken(text)) throw new Unfit("cannot encode a string with a lone surrogate");
+    else this.#string(MAJOR.TEXT, utf8.encode(text));
+  }
+
   item(value, depth) {
     this.#checkDepth(depth);
     switch (typeof value) {
       case "string":
-        if (isBroken(value)) throw new Unfit("cannot encode a string with a lone surrogate");
-        return this.#string(MAJOR.TEXT, utf8.encode(value));
+        return this.#text(value);
       case "number":
         return this.#numeric(value);
       case "bigint":
@@ -155,10 +190,14 @@ class Encoder {
     else this.#number(0xfb, 8, "setFloat64", number);
   }
 
-  /** Always with its tag, so that it comes back as a BigInt. In a key, the node makes an integer of it. */
+  /** With its tag, so that it comes back as a BigInt. In a key, the node makes an integer of it. */
   #big(number) {
+    if (this.#likeJson && isLong(number)) {
+      return number < 0n ? this.#head(MAJOR.NEGATIVE, ~number) : this.#head(MAJOR.POSITIVE, number);
+    }
     // For a negative number CBOR has -1 - n, which is n with all bits inverted.
     const digits = (number < 0n ? ~number : number).toString(16).replace(/^0/, "");
+    this.#expect(digits.length / 2);
     const pairs = (digits.length % 2 ? `0${digits}` : digits).match(/../g) ?? [];
     this.#head(MAJOR.TAG, number < 0n ? TAG.BIG_NEGATIVE : TAG.BIG);
     this.#string(MAJOR.BYTES, pairs.map((pair) => parseInt(pair, 16)));
@@ -166,20 +205,32 @@ class Encoder {
 
   #object(value, depth) {
     if (Array.isArray(value)) return this.#array(value, depth);
-    if (isA(value, Uint8Array) || isA(value, ArrayBuffer)) return this.#string(MAJOR.BYTES, new Uint8Array(value));
+    if (Object.getPrototypeOf(value) === Object.prototype) return this.#plain(value, depth);
+    if (isA(value, Uint8Array) || isA(value, ArrayBuffer)) return this.#byteString(value);
     if (ArrayBuffer.isView(value)) return this.#typedArray(value, depth);
-    if (isA(value, Map)) return this.#map([...value], depth);
-    if (isA(value, Set)) return this.#array(value, this.#tag(TAG.SET, depth));
+    if (isA(value, Map)) return this.#map(this.#listOf(value), depth);
+    if (isA(value, Set)) return this.#array(this.#listOf(value), this.#tag(TAG.SET, depth));
     if (!isA(value, Date)) return this.#plain(value, depth);
     this.#tag(TAG.DATE, depth);
     this.#numeric(value.getTime() / 1000);
   }
 
-  #array(given, depth) {
+  #byteString(value) {
+    this.#expect(value.byteLength);
+    this.#string(MAJOR.BYTES, new Uint8Array(value));
+  }
+
+  #listOf(collection) {
+    this.#expect(collection.size);
+    return [...collection];
+  }
+
+  #array(members, depth) {
     // A getter could change it meanwhile.
-    const members = Array.from(given);
-    this.#head(MAJOR.ARRAY, members.length);
-    members.forEach((member, at) => this.#member(`[${at}]`, member, depth));
+    const { length } = members;
+    this.#expect(length);
+    this.#head(MAJOR.ARRAY, length);
+    for (let at = 0; at < length; at++) this.#member(at, members[at], depth);
   }
 
   #typedArray(view, depth) {
@@ -205,7 +256,7 @@ class Encoder {
     if (Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype)) {
       throw new Unfit(`cannot encode an instance of ${className(value)}: use a plain object`);
     }
-    const keys = Object.keys(value);
+    const keys = Object.keys(value).filter((key) => !this.#likeJson || value[key] !== undefined);
     this.#head(MAJOR.MAP, keys.length);
     for (const key of keys) {
       this.path.push(`.${key}`);

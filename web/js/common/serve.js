@@ -2,6 +2,7 @@
 
 import { PaxosError, ignore, invalid, messageOf, throwUncaught } from "./errors.js";
 import { interruptible } from "./interruptions.js";
+import { quoted } from "./names.js";
 import { anySignal } from "./signals.js";
 import { after, sleep } from "./sleep.js";
 import { unlessAborted } from "./waiting.js";
@@ -109,7 +110,7 @@ export class Server {
     const fail = (/** @type {unknown} */ error) => signal.aborted || (throwUncaught(error), over.abort());
     const run = (/** @type {ServeOptions["work"]} */ task) => drain.call(held, () => task?.(leadership)).catch(fail);
     const slow = after(SLOW_START, () =>
-      warn(`calls to the leader of "${name}" wait until onLead has finished: pass long work as the option work`),
+      warn(`calls to the leader of ${quoted(name)} wait until onLead has finished: pass long work as the option work`),
     );
     // A drain aborts `held.signal` too, but the member still leads.
     const isDeposed = () => held.signal.aborted && !drain.signal.aborted;

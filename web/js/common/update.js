@@ -5,6 +5,19 @@
 
 export const WRITE_ONCE = "this key is write-once: create keys that change with set or { mutable: true }";
 
+/**
+ * Wraps the function of an update. One that changes the value in place and returns nothing would erase that value.
+ *
+ * @param {(value: unknown) => unknown} change
+ * @param {string} what Names the key.
+ * @param {new (code: string, message: string) => Error} PaxosError The entry point's error class.
+ */
+export const mustReturn = (change, what, PaxosError) => async (/** @type {unknown} */ old) => {
+  const value = await change(old);
+  if (value !== undefined) return value;
+  throw new PaxosError("InvalidArgument", `${what}: the function of update returned undefined; return the new value`);
+};
+
 export const MIXED_TTL = "options.ttl: cannot be combined with session, boundTo, expiresIn or until";
 
 /**
@@ -35,6 +48,7 @@ export function queuesOf(client) {
 
 /**
  * @typedef {object} Steps
+ * @property {string} what Names the key in errors.
  * @property {(turn?: Promise<unknown>) => Promise<Found | undefined>} get Awaits `turn`, and then gets the entry.
  * @property {(value: unknown) => Promise<Chosen>} put
  * @property {(version: Found, value: unknown) => Promise<Chosen | undefined>} swap
@@ -70,7 +84,7 @@ export async function updateInTurn(queues, name, change, steps, PaxosError, took
   };
   try {
     for (let current = await steps.get(turn); ; ) {
-      if (current && current.revision === undefined) throw new PaxosError("WriteOnce", WRITE_ONCE);
+      if (current && current.revision === undefined) throw new PaxosError("WriteOnce", `${steps.what}: ${WRITE_ONCE}`);
       timer = setTimeout(yieldTurn, queue.timeout + 2 * took);
       const start = performance.now();
       const value = await change(current?.value);

@@ -4,7 +4,7 @@ import { sleep } from "../common/sleep.js";
 import { hidesRefusals } from "./contact.js";
 import { CLUSTER_ID } from "./identity.js";
 import { RETRY } from "./nodes.js";
-import { HttpError, isTransient, query, time } from "./request.js";
+import { HttpError, about, isTransient, query, time } from "./request.js";
 
 /**
  * @typedef {import("./nodes.js").Nodes} Nodes
@@ -97,7 +97,8 @@ export async function call(nodes, { parameters, ...request }, { timeout, signal 
       const isFinal = !isTransient(error) || error.code === "LeaseEnded" || nodes.hasLeft;
       if (isFinal || !mayRepeat || left() <= pause) {
         // These two are results of the swap. Any other error says nothing about an earlier attempt.
-        throw Object.assign(error, { outcomeUnknown: isDoubtful && !["Absent", "WriteOnce"].includes(error.code) });
+        const outcomeUnknown = isDoubtful && !["Absent", "WriteOnce"].includes(error.code);
+        throw Object.assign(about(error, request.what), { outcomeUnknown });
       }
     }
     await sleep(pause, signal);

@@ -2,16 +2,15 @@
 
 import { DISPOSE } from "../common/dispose.js";
 import { PaxosError } from "../common/errors.js";
-import { warnAllIgnored } from "../common/ignored.js";
-import { warn } from "../common/warn.js";
+import { refuseOptions } from "../common/ignored.js";
 import { call } from "./call.js";
 import { readExpiry } from "./key_expiry.js";
 import { erase, erasePrefix, get, put, swap, update } from "./keys.js";
 import { keys } from "./listing.js";
 import { election, lock } from "./locks.js";
 import { Nodes } from "./nodes.js";
-import { lacking, misplaced, read, readCall, readPrefix } from "./options.js";
-import { invalid } from "./request.js";
+import { lacking, readOptions, readText, unsupported } from "./options.js";
+import { checked, invalid } from "./request.js";
 import { end, idOf, open, renew, resume } from "./session.js";
 import { SharedSocket } from "./socket.js";
 import { Watch } from "./watch.js";
@@ -20,6 +19,10 @@ export { PaxosError };
 
 export function connect(address, options) {
   const addresses = [address].flat();
+  // Errors quote the address, and applications log them.
+  if (addresses.some((one) => /pass1\.[\w-]+\.[\w-]{43}|^[^/]*\/\/[^/]*@/.test(String(one)))) {
+    throw invalid("an address must not contain a pass or a password: give the pass as options.pass");
+  }
   if (addresses.length > 0 && addresses.every((one) => typeof one === "string")) return new Client(addresses, options);
   throw invalid("expected a node's address, like http://127.0.0.1:7401, or a list of addresses");
 }
@@ -29,17 +32,16 @@ class Client {
   #socket;
 
   constructor(addresses, options) {
-    const checked = read("connect", options, options?.strict === true);
-    this.#nodes = new Nodes(addresses, checked);
+    this.#nodes = new Nodes(addresses, readOptions("connect", options));
     this.#socket = new SharedSocket(this.#nodes);
   }
 
   #read(method, options) {
-    return readCall(this.#nodes, method, options);
+    return readOptions(method, options, this.#nodes.defaultTimeout);
   }
 
   get session() {
-    return void warn("paxoskv/http has no cluster.session, so nothing is attached to it: use openSession");
+    throw unsupported("cluster.session", "use openSession");
   }
 
   async put(key, value, options) {
@@ -71,11 +73,11 @@ class Client {
   }
 
   async erasePrefix(prefix, options) {
-    return erasePrefix(this.#nodes, prefix, this.#read("erasePrefix", options));
+    return erasePrefix(this.#nodes, readText(prefix, "prefix"), this.#read("erasePrefix", options));
   }
 
   keys(prefix, options) {
-    return keys(this.#nodes, readPrefix(prefix), this.#read("keys", options));
+    return keys(this.#nodes, readText(prefix ?? "", "prefix"), this.#read("keys", options));
   }
 
   watch(key, options) {
@@ -84,18 +86,18 @@ class Client {
   }
 
   watchPrefix(prefix, options) {
-    const subject = { prefix: readPrefix(prefix) };
+    const subject = { prefix: readText(prefix ?? "", "prefix") };
     return new Watch(this.#nodes, this.#socket, subject, this.#read("watchPrefix", options)).states;
   }
 
   async lock(name, options, task) {
-    misplaced(this.#nodes.strict, task, "lock takes its options before the function");
+    if (typeof options === "function") checked(() => refuseOptions(task, "lock takes its options before the callback"));
     if (typeof options === "function") [options, task] = [{}, options];
     return lock(this.#nodes, name, this.#read("lock", options), task);
   }
 
   election(name, options) {
-    misplaced(this.#nodes.strict, options, "pass it to campaign");
+    checked(() => refuseOptions(options, "election takes no options; pass them to campaign"));
     return election(this.#nodes, name);
   }
 
@@ -120,7 +122,6 @@ class Client {
   }
 
   async leave(options) {
-    warnAllIgnored(options, "leave takes only drain", "drain");
     const draining = this.#nodes.drain.beforeLeave(options);
     if (draining) await draining;
     return this.#nodes.leave();

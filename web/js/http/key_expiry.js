@@ -1,10 +1,10 @@
 // Reads a key's deadline and TTL, which a node sends as headers.
 
 import { call } from "./call.js";
-import { pathOf } from "./keys.js";
+import { targetOf } from "./keys.js";
 import { HttpError, ignoreAbsent } from "./request.js";
 
-/** The warning of a node that has read the value, but not the TTL. */
+/** The warning of a node of 0.1.2 that has read the value, but not the TTL. */
 const UNREAD = /the key's expiry could not be read[^"]*/;
 
 /**
@@ -28,6 +28,6 @@ async function expiryOf(response) {
  * @returns {Promise<import("../types/cluster.js").Expiry | undefined>}
  */
 export function readExpiry(nodes, key, options) {
-  const request = { method: "GET", path: pathOf(nodes, key), parameters: { bucket: options.bucket }, read: expiryOf };
-  return call(nodes, request, options).catch(ignoreAbsent);
+  const request = { method: "GET", ...targetOf(nodes, key), parameters: { bucket: options.bucket } };
+  return call(nodes, { ...request, read: expiryOf }, options).catch(ignoreAbsent);
 }

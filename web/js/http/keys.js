@@ -1,16 +1,15 @@
 // Reads and writes of keys in "paxoskv/http".
 
 import { Guess } from "../common/guess.js";
+import { named } from "../common/names.js";
 import { sleep } from "../common/sleep.js";
 import { KEEPALIVE, keepingTurn } from "../common/slow_update.js";
-import { MIXED_TTL, mixesTtl, queuesOf, updateInTurn } from "../common/update.js";
+import { MIXED_TTL, mixesTtl, mustReturn, queuesOf, updateInTurn } from "../common/update.js";
 import { EXPECTED_VERSION, parseVersion } from "../common/versions.js";
 import { unlessAborted } from "../common/waiting.js";
-import { warn } from "../common/warn.js";
 import { GRACE, PATIENCE, backoff, call, callOnce, hasTimeToRetry, needsCheck, returnLane, takeLane } from "./call.js";
 import { RETRY } from "./nodes.js";
-import { complain, ignore } from "./options.js";
-import { HttpError, ignoreAbsent, invalid, query, time } from "./request.js";
+import { HttpError, about, ignoreAbsent, invalid, query, time } from "./request.js";
 import { idOf } from "./session.js";
 import { POLL_PAUSE, waitOrPoll } from "./waiting.js";
 
@@ -23,14 +22,16 @@ import { POLL_PAUSE, waitOrPoll } from "./waiting.js";
 /** The longest wait for a value in one request, in milliseconds. Proxies commonly give up after 60 s. */
 const LONGEST_WAIT = 50_000;
 
-/** A duration of over 30 years, in milliseconds, was probably meant as a moment. */
-const MOMENT = 1e12;
-
 /**
+ * The fields of a request that name its key.
+ *
  * @param {Nodes} nodes
  * @param {unknown} key
  */
-export const pathOf = (nodes, key) => `/v1/kv/${encodeURIComponent(nodes.codec.key(key))}`;
+export const targetOf = (nodes, key, isWrite = false) => ({
+  path: `/v1/kv/${encodeURIComponent(nodes.codec.key(key, isWrite))}`,
+  what: named("key", key),
+});
 
 /** @param {unknown} given */
 function condition(given) {
@@ -61,9 +62,9 @@ function steps(options, detail) {
  */
 export async function get(nodes, key, options) {
   const { bucket, local, guess, wait = 0, signal } = options;
-  const request = { method: "GET", path: pathOf(nodes, key), parameters: { bucket, local, guess }, signal };
+  const request = { method: "GET", ...targetOf(nodes, key), parameters: { bucket, local, guess }, signal };
   // With a duration as `wait`, the timeout applies only to the first read.
-  const next = steps(wait === Infinity ? options : {}, "the key got no value in time");
+  const next = steps(wait === Infinity ? options : {}, `${request.what}: it got no value in time`);
   let found = await call(nodes, request, options).catch(ignoreAbsent);
   const end = performance.now() + wait;
   const left = () => Math.max(0, Math.min(end - performance.now(), next().timeout ?? Infinity));
@@ -84,29 +85,25 @@ export async function get(nodes, key, options) {
         needsCheck(error, options.timeout) && (await nodes.canRecover(error, limit - performance.now(), signal));
       if (recovers) await sleep(RETRY, signal);
       else if (hasTimeToRetry(nodes, error, options.timeout, limit)) await sleep(backoff(failures++, limit), signal);
-      else ignoreAbsent(error);
+      else ignoreAbsent(error instanceof HttpError && !signal?.aborted ? about(error, request.what) : error);
     }
   }
   return found;
 }
 
 /**
- * Nodes take only a duration, so the time until a `Date` is computed for each attempt.
+ * Nodes take only a duration, so the time that remains is computed for each attempt.
  *
  * @param {Options} options
  */
 function lifetimeOf({ until = Infinity, expiresIn = Infinity }) {
-  const end = Number(until);
-  if (typeof until !== "number") return () => Math.min(Math.max(0, end - Date.now()), expiresIn);
-  if (until > MOMENT && until < Infinity) warn("options.until: a duration if it is a number; pass a Date for a moment");
-  return () => Math.min(until, expiresIn);
+  const left = until - Date.now();
+  if (left <= 0) throw new HttpError({ code: "LeaseEnded", detail: "its deadline has passed, so it was not written" });
+  return Math.min(left, expiresIn);
 }
 
 /** @param {Options} options */
-function sliding({ ttl, changeTtl }) {
-  if (changeTtl && ttl === undefined) throw invalid("options.changeTtl: give the new ttl too");
-  return { ttl: time(ttl), change_ttl: changeTtl };
-}
+const sliding = ({ ttl, changeTtl }) => ({ ttl: time(ttl), change_ttl: changeTtl });
 
 /**
  * @param {Nodes} nodes
@@ -114,13 +111,10 @@ function sliding({ ttl, changeTtl }) {
  */
 async function leases(nodes, { session, boundTo, boundToBucket }) {
   const isBound = boundTo !== undefined;
-  if (!isBound && boundToBucket !== undefined) {
-    complain(nodes.strict, "options.boundToBucket: has no effect without boundTo");
-  }
   return {
-    session: session !== undefined && idOf(await session),
-    bound_to: isBound && nodes.codec.key(boundTo),
+    bound_to: isBound && nodes.codec.key(boundTo, true, "options.boundTo"),
     bound_to_bucket: isBound && (boundToBucket ?? ""),
+    session: session !== undefined && idOf(await session),
   };
 }
 
@@ -132,18 +126,14 @@ async function leases(nodes, { session, boundTo, boundToBucket }) {
  * @param {{ set?: boolean }} mode
  */
 export async function put(nodes, key, value, options, { set } = {}) {
-  const { bucket, erasable } = options;
-  let { mutable } = options;
+  const { bucket, erasable, mutable, until = Infinity } = options;
   if (set && (mutable === false || erasable === false)) throw invalid("set always writes a mutable, erasable key");
-  if (mutable && erasable === false) {
-    mutable = ignore(nodes.strict, "mutable", "it cannot be used with erasable: false");
-  }
-  const request = { method: "PUT", path: pathOf(nodes, key), body: nodes.codec.value(value) };
-  const lifetime = lifetimeOf(options);
+  const request = { method: "PUT", ...targetOf(nodes, key, true), body: nodes.codec.value(value) };
   const parameters = { bucket, erasable, mutable, set, ...sliding(options), ...(await leases(nodes, options)) };
-  const chosen = await call(nodes, { ...request, parameters, lifetime }, options);
-  if (chosen?.won && typeof options.until === "object" && lifetime() === 0) {
-    const detail = "the entry's deadline has passed; its value may have been visible briefly";
+  const chosen = await call(nodes, { ...request, parameters, lifetime: () => lifetimeOf(options) }, options);
+  // A node counts the duration from when it has a quorum, which can be after the deadline.
+  if (chosen?.won && Date.now() >= until) {
+    const detail = `${request.what}: its deadline passed during the write, so the value may have been visible`;
     throw new HttpError({ code: "LeaseEnded", detail }, undefined, true);
   }
   return chosen;
@@ -157,10 +147,10 @@ export async function put(nodes, key, value, options, { set } = {}) {
  * @param {Options & { cluster?: string, lane?: Lane, cannotWin?: boolean }} options
  */
 export function swap(nodes, key, version, value, options) {
-  const [{ headers }, path, body] = [condition(version), pathOf(nodes, key), nodes.codec.value(value)];
+  const [{ headers }, target, body] = [condition(version), targetOf(nodes, key, true), nodes.codec.value(value)];
   // A node without swaps would ignore the header and put the value, but it refuses `mutable`.
   const parameters = { bucket: options.bucket, mutable: true, ...sliding(options) };
-  return callOnce(nodes, { method: "PUT", path, parameters, headers, body }, options).catch(ignoreAbsent);
+  return callOnce(nodes, { method: "PUT", ...target, parameters, headers, body }, options).catch(ignoreAbsent);
 }
 
 /** `HttpError` with the constructor of the other entry points. */
@@ -183,7 +173,8 @@ class UpdateError extends HttpError {
 export async function update(nodes, key, change, options) {
   if (typeof change !== "function") throw invalid("update expects a function from the old value to the new one");
   if (mixesTtl(options)) throw invalid(MIXED_TTL);
-  const next = steps(options, "the update timed out without changing the key");
+  const { path, what } = targetOf(nodes, key, true);
+  const next = steps(options, `${what}: the update timed out without changing it`);
   /** @type {string | undefined} */
   let cluster;
   /** @type {Lane | undefined} Nodes give turns to lanes, so all attempts use the same. */
@@ -197,6 +188,7 @@ export async function update(nodes, key, change, options) {
   let tries = 0;
   /** @type {import("../common/update.js").Steps} */
   const writes = {
+    what,
     async get(turn) {
       const started = new AbortController();
       turn?.then(() => started.abort());
@@ -204,7 +196,7 @@ export async function update(nodes, key, change, options) {
         const pause = sleep(Math.min(next().timeout ?? Infinity, PATIENCE), started.signal).catch(() => {});
         await unlessAborted(pause, options.signal);
       }
-      return tries++ === 0 && options.guess ? guess.from(await read(true)) : read();
+      return tries++ === 0 && options.guess !== false ? guess.from(await read(true)) : read();
     },
     put: (value) => put(nodes, key, value, { ...next(), mutable: true }),
     swap(version, value) {
@@ -214,8 +206,8 @@ export async function update(nodes, key, change, options) {
     },
   };
   try {
-    const name = `${pathOf(nodes, key)} ${options.bucket ?? ""}`;
-    const compute = (/** @type {unknown} */ old) => guess.apply(change, old);
+    const name = `${path} ${options.bucket ?? ""}`;
+    const compute = (/** @type {unknown} */ old) => guess.apply(mustReturn(change, what, UpdateError), old);
     return await updateInTurn(queuesOf(nodes), name, ...keepingTurn(compute, writes), UpdateError);
   } finally {
     // The gap tells seats that the time until the lane's next swap is no computation.
@@ -232,18 +224,16 @@ export async function erase(nodes, key, options) {
   // A node without swaps ignores the header, but checks the generation.
   const { generation, headers } = "ifVersion" in options ? condition(options.ifVersion) : {};
   const parameters = { bucket: options.bucket, generation };
-  const request = { method: "DELETE", path: pathOf(nodes, key), parameters, headers };
+  const request = { method: "DELETE", ...targetOf(nodes, key), parameters, headers };
   return (await (headers ? callOnce : call)(nodes, request, options).catch(ignoreAbsent))?.erased === true;
 }
 
 /**
  * @param {Nodes} nodes
- * @param {unknown} prefix
+ * @param {string} prefix
  * @param {Options} options
  */
 export function erasePrefix(nodes, prefix, options) {
-  if (typeof prefix !== "string" || /\p{Surrogate}/u.test(prefix)) {
-    throw invalid("prefix: expected a well-formed string");
-  }
-  return call(nodes, { method: "DELETE", path: "/v1/keys", parameters: { prefix, bucket: options.bucket } }, options);
+  const parameters = { prefix, bucket: options.bucket };
+  return call(nodes, { method: "DELETE", path: "/v1/keys", parameters, what: named("prefix", prefix) }, options);
 }

@@ -1,17 +1,16 @@
 // Locks and elections of "paxoskv/http".
 
 import { DISPOSE } from "../common/dispose.js";
-import { isBroken } from "../common/encode.js";
-import { warnAllIgnored } from "../common/ignored.js";
+import { warnOfOptions } from "../common/ignored.js";
+import { named } from "../common/names.js";
 import { sleep } from "../common/sleep.js";
-import { warn } from "../common/warn.js";
 import { ATTEMPT, GRACE, LONGEST, PATIENCE, backoff, call, hasTimeToRetry, needsCheck } from "./call.js";
 import { Outage, inClaimSession } from "./claim_session.js";
 import { LONGEST_KEPT_ALIVE, sendKeptAlive } from "./keep_alive.js";
 import { RETRY } from "./nodes.js";
 import { age } from "./opener.js";
-import { complain, ignore, lacking, readCall } from "./options.js";
-import { HttpError, either, ignoreAbsent, invalid, query, time } from "./request.js";
+import { lacking, readOptions, readText } from "./options.js";
+import { HttpError, about, either, ignoreAbsent, invalid, query, time } from "./request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./session.js";
 import { POLL_PAUSE, Place, waitOrPoll } from "./waiting.js";
 import { afterWithdrawal, finish } from "./withdrawals.js";
@@ -48,13 +47,11 @@ const TTL_SESSION = /^[\da-f]{32}\.0\.\d+$/i;
  * @param {unknown} given
  */
 function claimOf(kind, given) {
-  const name = String(given);
-  if (isBroken(name)) throw invalid("name: cannot encode a string with a lone surrogate");
-  if (name !== given) warn("name: expected a string");
+  const name = readText(given, "name");
   // A URL cannot have these as a segment of its path.
   const parameters = ["", ".", ".."].includes(name) ? { name } : {};
   const path = `/v1/${kind}/${"name" in parameters ? "-" : encodeURIComponent(name)}`;
-  return { kind, name, path, parameters, what: kind === "locks" ? `lock ${name}` : `the leadership of ${name}` };
+  return { kind, name, path, parameters, what: named(kind === "locks" ? "lock" : "leadership of", name) };
 }
 
 /**
@@ -69,7 +66,7 @@ async function releaseUnanswered(nodes, claim, session) {
   const { kind, name, path, parameters } = claim;
   try {
     /** @type {{ name: string, session: string, token: number }[]} */
-    const holders = (await insist(nodes, session, "GET", `/v1/${kind}`, {})).body[kind];
+    const holders = (await insist(nodes, session, "GET", `/v1/${kind}?consistent=true`, {})).body[kind];
     const token = holders.find((holder) => holder.name === name && holder.session === session)?.token;
     if (token === undefined) return true;
     const claims = claimsOf.get(session);
@@ -168,7 +165,8 @@ async function request(nodes, claim, place, options) {
       if (!canContinue && !((left() > 0 || !outcomeUnknown) && hasTimeToRetry(nodes, error, timeout, deadline))) {
         const detail = isDoubtful ? `${message}; the session may hold ${claim.what}: close it to be sure` : message;
         const isLate = code === "Taken" && deadline < end;
-        throw new HttpError({ code: isLate ? "Timeout" : code, detail }, status, isDoubtful || mayHaveActed);
+        const failure = new HttpError({ code: isLate ? "Timeout" : code, detail }, status, isDoubtful || mayHaveActed);
+        throw about(failure, claim.what);
       }
       await sleep(canContinue ? pause : backoff(failures++, deadline), signal);
     }
@@ -188,9 +186,12 @@ const acquire = (nodes, claim, options) =>
 async function take(nodes, claim, options) {
   if (options.session !== undefined && options.ttl !== undefined) throw invalid("give either ttl or session, not both");
   const through = await options.session;
+  if (options.session !== undefined && !TTL_SESSION.test(idOf(through))) {
+    throw invalid("options.session: expected a session with a TTL, such as openSession returns");
+  }
   let signal = through instanceof Session ? through.signal : undefined;
-  claimsOf.get(idOf(through))?.add(claim);
   const id = options.session === undefined ? undefined : idOf(through);
+  claimsOf.get(String(id))?.add(claim);
   const place = new Place(() => tokenOfHolder(nodes, claim, options.signal));
   const limits = { session: id, signal: either(options.signal, signal), isRenewed: signal !== undefined };
   const granted = request(nodes, claim, place, { ...options, ...limits });
@@ -211,7 +212,7 @@ async function take(nodes, claim, options) {
   let released;
   /** @param {unknown} [unused] */
   const release = async (unused) => {
-    warnAllIgnored(unused, "release takes no options");
+    warnOfOptions("release", unused);
     finish(nodes, claim, String(id));
     const claimed = sent && !isSeen ? { request: "own" } : { token };
     const path = claim.path + query({ ...claim.parameters, session: detach(), ...claimed });
@@ -246,27 +247,6 @@ async function take(nodes, claim, options) {
 }
 
 /**
- * Drops the options of a lock that cannot take effect. Existing programs may pass them.
- *
- * @param {LockOptions} options
- * @param {boolean} strict Whether to refuse them instead.
- * @returns {Promise<LockOptions>}
- */
-async function reconcile({ steal, session, ttl, ...rest }, strict) {
-  if (rest.limit && (steal || rest.mode === "shared")) {
-    throw invalid('options.limit: cannot be used with steal or mode: "shared"');
-  }
-  if (steal && rest.ifAvailable) steal = ignore(strict, "steal", "it cannot be used with ifAvailable");
-  if (steal && rest.mode === "shared") steal = ignore(strict, "steal", 'it cannot be used with mode: "shared"');
-  if (rest.ifAvailable && rest.wait) complain(strict, "options.wait: has no effect with ifAvailable");
-  if (session !== undefined && !TTL_SESSION.test(idOf(await session))) {
-    session = ignore(strict, "session", "expected a session with a TTL");
-  }
-  if (session !== undefined && ttl !== undefined) ttl = ignore(strict, "ttl", "the session has its own");
-  return { ...rest, steal, session, ttl };
-}
-
-/**
  * @param {Nodes} nodes
  * @param {string} name
  * @param {LockOptions} options
@@ -274,7 +254,6 @@ async function reconcile({ steal, session, ttl, ...rest }, strict) {
  */
 export async function lock(nodes, name, options, task) {
   if (typeof task !== "function") throw invalid("lock expects a function to call while the lock is held");
-  options = await reconcile(options, nodes.strict);
   const { limit = 1, ifAvailable } = options;
   const mode = limit > 1 ? "shared" : (options.mode ?? "exclusive");
   const claim = claimOf("locks", name);
@@ -306,7 +285,6 @@ export async function lock(nodes, name, options, task) {
  * @returns {import("../http.js").Election}
  */
 export function election(nodes, name) {
-  if (typeof name !== "string") throw invalid("name: expected a string");
   const claim = claimOf("elections", name);
   /** @type {Holding | undefined} */
   let won;
@@ -314,16 +292,16 @@ export function election(nodes, name) {
   const methods = {
     async campaign(value, options) {
       const body = nodes.codec.value(value);
-      won = (await acquire(nodes, { ...claim, body }, readCall(nodes, "campaign", options))).held;
+      won = (await acquire(nodes, { ...claim, body }, readOptions("campaign", options))).held;
       return won;
     },
     async leader(options) {
-      const { path, parameters } = claim;
-      return call(nodes, { method: "GET", path, parameters }, readCall(nodes, "leader", options)).catch(ignoreAbsent);
+      const [{ path, parameters, what }, limits] = [claim, readOptions("leader", options, nodes.defaultTimeout)];
+      return call(nodes, { method: "GET", path, parameters, what }, limits).catch(ignoreAbsent);
     },
     /** @param {unknown} [options] */
     async resign(options) {
-      warnAllIgnored(options, "resign takes no options");
+      warnOfOptions("resign", options);
       await won?.release();
     },
   };

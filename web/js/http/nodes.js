@@ -50,8 +50,8 @@ export class Nodes {
   #left = new AbortController();
   /** @type {Promise<void> | undefined} */
   #survey;
-  /** @type {HttpError | undefined} A node's report that it has no quorum, until a request succeeds. */
-  #noQuorum;
+  /** Whether a node has reported that it has no quorum, until a request succeeds. */
+  #lacksQuorum = false;
   /** @type {Set<(reason: HttpError) => unknown>} */
   #onLeave = new Set();
 
@@ -59,13 +59,12 @@ export class Nodes {
    * @param {readonly string[]} addresses
    * @param {import("./options.js").Options} options
    */
-  constructor(addresses, { pass, typed = false, throwOnLeave = false, strict = false, defaultTimeout }) {
+  constructor(addresses, { pass, typed = true, throwOnLeave = false, defaultTimeout }) {
     this.#addresses = addresses.map((address) => address.replace(/\/$/, ""));
     this.#contacts = addresses.map(() => new Contact());
     this.pass = pass?.trim();
     this.#headers = this.pass ? { authorization: `Bearer ${this.pass}` } : {};
     this.throwOnLeave = throwOnLeave;
-    this.strict = strict;
     this.defaultTimeout = defaultTimeout;
     this.codec = new Codec(typed);
     this.identity = new Identity(addresses.length === 1);
@@ -131,8 +130,8 @@ export class Nodes {
   }
 
   timeoutError() {
-    const { code = "Timeout", message = "no node answered in time" } = this.#noQuorum ?? {};
-    return new HttpError({ code, detail: message });
+    if (!this.#lacksQuorum) return new HttpError({ code: "Timeout", detail: "no node answered in time" });
+    return new HttpError({ code: "NoQuorum", detail: "no node answered in time, and one has reported no quorum" });
   }
 
   /**
@@ -240,33 +239,6 @@ export class Nodes {
   }
 
   /**
-   * Sends a read to all nodes at once, if there are several, and moves to the first whose answer it `accepts`.
-   *
-   * @param {Request} request
-   * @param {number} time What is left of the call's time, in milliseconds.
-   * @param {(body: any) => boolean} accepts
-   * @returns {Promise<any>} That answer, or `undefined` if none comes within the time of a readiness check.
-   */
-  async race(request, time, accepts) {
-    if (this.#addresses.length === 1) return;
-    const done = new AbortController();
-    const stopped = either(request.signal, this.#left.signal);
-    const timer = after(Math.min(time, SLOW), () => done.abort());
-    let accepted;
-    const ask = async (/** @type {number} */ at) => {
-      const body = await this.#attempt(at, { ...request, signal: either(stopped, done.signal) });
-      if (done.signal.aborted || !accepts(body)) return;
-      [this.#current, accepted] = [at, body];
-      done.abort();
-    };
-    await Promise.allSettled([...this.#addresses.keys()].map(ask));
-    clearTimeout(timer);
-    done.abort();
-    stopped.throwIfAborted();
-    return accepted;
-  }
-
-  /**
    * Moves to a node that has a quorum after a transient error. Resolves to `false` if there is none.
    *
    * @param {HttpError} error
@@ -362,10 +334,10 @@ export class Nodes {
     try {
       const body = await attempt(address, { ...request, headers }, { check, read, parse: (t) => this.codec.parse(t) });
       if (at === this.#current) this.#trustedUntil = performance.now() + TRUSTED;
-      this.#noQuorum = undefined;
+      this.#lacksQuorum = false;
       return body;
     } catch (error) {
-      if (error instanceof HttpError && error.code === "NoQuorum") this.#noQuorum = error;
+      if (error instanceof HttpError && error.code === "NoQuorum") this.#lacksQuorum = true;
       if (error instanceof HttpError && error.code === "Closed" && !request.signal?.aborted) this.#contacts[at]?.lost();
       throw error;
     }

@@ -117,7 +117,7 @@ export class Opener {
    */
   async #request({ ttl, timeout, signal }, wait) {
     const path = `/v1/sessions${query({ claim: true, ttl: time(ttl), wait: time(wait) })}`;
-    const request = { method: "POST", path, signal, limit: timeout + GRACE, onWarning() {} };
+    const request = { method: "POST", path, signal, limit: timeout + GRACE };
     const sent = now();
     this.#triedAt = sent.steady;
     let isFromNode = false;

@@ -13,11 +13,12 @@ import { warn } from "../common/warn.js";
  * @property {AbortSignal} [signal]
  * @property {number} [limit] The time for all attempts, in milliseconds.
  * @property {string} [probe] A path to read first, unless the node is known to be reachable.
- * @property {() => number} [lifetime] Returns how long the entry is to last from now on, in milliseconds.
+ * @property {() => number} [lifetime] Returns how long the entry is to last from now on, in milliseconds. It
+ *   throws if that time is over.
  * @property {() => Record<string, string>} [identify] Returns the headers for the next attempt of a conditional write.
  * @property {(response: Response) => Promise<Response>} [unwrap] Reads the actual response from a stream.
  * @property {(response: Response) => unknown} [read] Makes the result from a success, instead of parsing its body.
- * @property {(text: string) => void} [onWarning] Gets the node's warnings instead of the console.
+ * @property {string} [what] Names the key or lock in errors.
  */
 
 /** Failures to connect, as Node and Bun name them. Browsers do not reveal whether a request was sent. */
@@ -60,6 +61,30 @@ class ForgottenResult extends HttpError {
  * @param {string} detail
  */
 export const invalid = (detail) => new HttpError({ code: "InvalidArgument", detail });
+
+/**
+ * Runs a check that all entry points share, and converts its error to this client's class.
+ *
+ * @type {<T>(check: () => T) => T}
+ */
+export function checked(check) {
+  try {
+    return check();
+  } catch (error) {
+    throw error instanceof PaxosError ? new HttpError({ code: error.code, detail: error.message }) : error;
+  }
+}
+
+/**
+ * Adds the key or lock to an error for which no node has answered. A node's own errors name it already.
+ *
+ * @type {(error: HttpError, what: string | undefined) => HttpError}
+ */
+export function about(error, what) {
+  const { code, message, status, outcomeUnknown } = error;
+  if (!what || status !== undefined || error.constructor !== HttpError) return error;
+  return new HttpError({ code, detail: `${what}: ${message}` }, status, outcomeUnknown);
+}
 
 /**
  * Whether another node, or a later attempt, might succeed.
@@ -149,8 +174,8 @@ export async function attempt(address, request, { check, parse, read }) {
   try {
     response = await fetch(address + path, { method, headers, body, signal, ...uncached });
     check(response);
-    const warnings = response.headers.get("paxoskv-warning");
-    warnings?.match(/"[^"]*"/g)?.forEach((text) => (request.onWarning ?? warn)(text.slice(1, -1)));
+    // Only nodes of 0.1.2 send these, as when they lower a TTL to an hour.
+    response.headers.get("paxoskv-warning")?.match(/"[^"]*"/g)?.forEach((text) => warn(text.slice(1, -1)));
     if (unwrap) response = await unwrap(response);
     if (response.ok && read) return await read(response);
     if (response.status === 204) return undefined;

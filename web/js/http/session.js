@@ -1,11 +1,11 @@
 // Sessions of "paxoskv/http". The client relies on one until a TTL after it sent the last successful renewal.
 
 import { DISPOSE } from "../common/dispose.js";
-import { warnAllIgnored } from "../common/ignored.js";
+import { warnOfOptions } from "../common/ignored.js";
 import { sleep } from "../common/sleep.js";
 import { GRACE, LONGEST, PATIENCE, backoff, hasTimeToRetry } from "./call.js";
 import { Expiry } from "./expiry.js";
-import { lacking } from "./options.js";
+import { lacking, readText } from "./options.js";
 import { HttpError, ignoreAbsent, isAbsent, query, time } from "./request.js";
 import { once } from "./timers.js";
 
@@ -29,7 +29,7 @@ const DRIFT = 0.001;
 export const claimsOf = new Map();
 
 /** @param {unknown} session A session of any entry point, or its ID. */
-export const idOf = (session) => String(Object(session).id ?? session);
+export const idOf = (session) => readText(Object(session).id ?? session, "session");
 
 /** @param {string} id */
 const pathOf = (id) => `/v1/sessions/${encodeURIComponent(id)}`;
@@ -185,7 +185,7 @@ export class Session {
 
   /** @param {unknown} [options] */
   close(options) {
-    warnAllIgnored(options, "close takes no options");
+    warnOfOptions("close", options);
     return end(this.#nodes, this.detach(), { ttl: this.ttl });
   }
 

@@ -1,14 +1,14 @@
 // Keys and values of "paxoskv/http". They travel as JSON, in which `{ "$cbor": HEX }` stands for any other item.
 
-import { isAlteredByJson, warnIfAmbiguous } from "../common/ambiguous_keys.js";
+import { hasPart, isAlteredByJson, warnIfAmbiguous } from "../common/ambiguous_keys.js";
 import { decode } from "../common/decode.js";
-import { encode, isBroken } from "../common/encode.js";
-import { tagOf } from "../common/realms.js";
-import { warn } from "../common/warn.js";
-import { invalid } from "./request.js";
+import { encode } from "../common/encode.js";
+import { PaxosError, invalid, messageOf } from "../common/errors.js";
+import { checkDefined, encodeKey } from "../common/keys.js";
+import { MAX_KEY, sizeCheck } from "../common/sizes.js";
+import { checked } from "./request.js";
 
 const HEX = "0123456789abcdef";
-const ADVICE = "connect with { typed: true } to keep it";
 
 /** A string or a number in JSON text. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/g;
@@ -16,60 +16,44 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/g;
 /** Paths that URL parsers or proxies normalise: those with empty, `.` or `..` segments. */
 const NORMALISED = /(^|\/)(\/|\.\.?(\/|$))/;
 
-/**
- * @param {unknown} value
- * @param {string} [what]
- */
-function escape(value, what) {
-  const bytes = encode(value, what);
+/** @param {Uint8Array} bytes Returns JSON text. */
+function escape(bytes) {
   // A string for each byte would be slow for large values.
   const digits = new Uint8Array(2 * bytes.length);
   bytes.forEach((byte, at) => {
     digits[2 * at] = HEX.charCodeAt(byte >> 4);
     digits[2 * at + 1] = HEX.charCodeAt(byte & 15);
   });
-  return { $cbor: new TextDecoder().decode(digits) };
+  return `{"$cbor":"${new TextDecoder().decode(digits)}"}`;
 }
 
+/** @type {(part: unknown) => boolean} */
+const needsEscape = (part) => isAlteredByJson(part) || typeof part === "bigint" || Object.hasOwn(Object(part), "$cbor");
+
 /**
- * Whether JSON would lose the content of a value.
+ * Plain JSON where that stands for the same item, because an escape doubles the size, and proxies limit that.
  *
- * @param {unknown} value
+ * @type {(value: unknown, bytes: Uint8Array) => string}
  */
-const isCollection = (value) => ArrayBuffer.isView(value) || ["Map", "Set", "ArrayBuffer"].includes(tagOf(value));
-
-/**
- * @this {any}
- * @param {string} name
- * @param {unknown} json
- */
-function replacer(name, json) {
-  const value = this[name];
-  // A collection with a `toJSON` of its own, such as a `Buffer`, has always been stored in that form.
-  if (isCollection(json)) return escape(json);
-  const isOmitted = value === undefined && !Array.isArray(this);
-  const isAltered =
-    typeof value === "number"
-      ? !Number.isFinite(value)
-      : !["String", "Boolean", "Null", "Array", "Object"].includes(tagOf(value));
-  if (typeof json === "bigint") throw invalid(`JSON has no BigInt: ${ADVICE}`);
-  if (isAltered && !isOmitted && !Object(json).$cbor) {
-    warn(`value: JSON alters ${typeof value === "number" ? value : tagOf(value)}: ${ADVICE}`);
-  }
-  return json;
+function toJson(value, bytes) {
+  const text = hasPart(value, needsEscape) ? undefined : JSON.stringify(value);
+  // JSON can be six times as long as the item, which a node would refuse.
+  return text !== undefined && text.length <= 2 * bytes.length + '{"$cbor":""}'.length ? text : escape(bytes);
 }
 
-/**
- * @param {string} what
- * @param {() => string | undefined} stringify
- */
-function toJson(what, stringify) {
+/** @type {(key: unknown, isWrite: boolean, what: string) => string} A key as `JSON.stringify` converts it. */
+function untyped(key, isWrite, what) {
+  const check = sizeCheck(what, MAX_KEY);
+  let text;
   try {
-    return stringify();
+    text = JSON.stringify(key, (_, part) => check(part));
   } catch (error) {
-    const message = String(Object(error).message);
-    throw invalid(message.startsWith(what) ? message : `${what}: ${message}`);
+    throw error instanceof PaxosError ? error : invalid(`${what}: ${messageOf(error)}`);
   }
+  checkDefined(key, what, isWrite);
+  if (text === undefined) throw invalid(`${what}: JSON has no ${typeof key}`);
+  warnIfAmbiguous(key, isAlteredByJson);
+  return text;
 }
 
 /** @param {string} text */
@@ -80,17 +64,6 @@ function isJson(text) {
   } catch {
     return false;
   }
-}
-
-/**
- * Decodes an escaped collection, if it can be written back unchanged. It still works as the escape that it replaces.
- *
- * @param {{ $cbor: string }} escaped
- */
-function collectionOf(escaped) {
-  const value = unescape(escaped);
-  if (!isCollection(value) || escape(value).$cbor !== escaped.$cbor) return escaped;
-  return Object.defineProperties(value, { $cbor: { value: escaped.$cbor }, toJSON: { value: () => escape(value) } });
 }
 
 /** @param {{ $cbor: string }} escaped */
@@ -108,21 +81,20 @@ function unescape(escaped) {
  * Replaces the escapes in parsed JSON. A reviver could not, because it cannot produce `undefined`.
  *
  * @param {any} json
- * @param {(escaped: { $cbor: string }) => unknown} replace
  * @returns {any}
  */
-function revive(json, replace) {
+function revive(json) {
   if (typeof json !== "object" || json === null) return json;
   const names = Object.keys(json);
-  if (names.length === 1 && typeof json.$cbor === "string") return replace(json);
-  for (const name of names) json[name] = revive(json[name], replace);
+  if (names.length === 1 && typeof json.$cbor === "string") return unescape(json);
+  for (const name of names) json[name] = revive(json[name]);
   return json;
 }
 
 export class Codec {
   #isTyped;
 
-  /** @param {boolean} isTyped Whether keys and values are encoded as in the other entry points. */
+  /** @param {boolean} isTyped Whether keys are encoded as in the other entry points, or converted to JSON. */
   constructor(isTyped) {
     this.#isTyped = isTyped;
   }
@@ -132,19 +104,16 @@ export class Codec {
    *
    * @param {unknown} key
    */
-  key(key) {
-    warnIfAmbiguous(key, this.#isTyped ? undefined : isAlteredByJson);
-    if (typeof key === "string" && isBroken(key)) throw invalid("key: cannot encode a string with a lone surrogate");
-    if (typeof key === "string" && key !== "" && !isJson(key) && !NORMALISED.test(key)) return key;
-    const isEscaped = this.#isTyped && typeof key !== "string";
-    return String(toJson("key", () => JSON.stringify(isEscaped ? escape(key, "key") : key))).replaceAll("/", "\\u002f");
+  key(key, isWrite = false, what = "key") {
+    const isExact = this.#isTyped || typeof key === "string";
+    const text = checked(() => (isExact ? toJson(key, encodeKey(key, isWrite, what)) : untyped(key, isWrite, what)));
+    const isBare = typeof key === "string" && key !== "" && !isJson(key) && !NORMALISED.test(key);
+    return isBare ? key : text.replaceAll("/", "\\u002f");
   }
 
   /** @param {unknown} value */
   value(value) {
-    const text = toJson("value", () => JSON.stringify(this.#isTyped ? escape(value) : value, replacer));
-    if (text === undefined) throw invalid(`value: JSON has no ${typeof value}`);
-    return text;
+    return checked(() => toJson(value, encode(value, "value", { likeJson: true })));
   }
 
   /**
@@ -153,19 +122,15 @@ export class Codec {
    * @param {string} text
    */
   parse(text) {
-    const exact = (/** @type {string} */ token) => {
-      if (!/^-?\d+$/.test(token) || Number.isSafeInteger(Number(token))) return token;
-      if (this.#isTyped) return JSON.stringify(escape(BigInt(token)));
-      if (String(Number(token)) !== token) warn(`value: an integer is too large for a number: ${ADVICE}`);
-      return token;
-    };
+    const exact = (/** @type {string} */ token) =>
+      /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? escape(encode(BigInt(token))) : token;
     return JSON.parse(/\d{16}/.test(text) ? text.replace(TOKEN, exact) : text);
   }
 
   /** @param {any} entry */
   entry(entry) {
-    if (entry?.key && this.#isTyped) entry.key = revive(entry.key, unescape);
-    if (entry?.value) entry.value = revive(entry.value, this.#isTyped ? unescape : collectionOf);
+    if (entry?.key && this.#isTyped) entry.key = revive(entry.key);
+    if (entry?.value) entry.value = revive(entry.value);
     return entry;
   }
 }

@@ -1,11 +1,13 @@
 // The module "paxoskv/lite": the tabs of one browser agree without WebAssembly. They share one disk, on which the browser orders
 // their transactions. So IndexedDB decides, and Web Locks say who holds what, and which tabs are alive.
 
-import { UNSUPPORTED, noOptions } from "./warnings.js";
 import { timeoutOf } from "../common/default_timeout.js";
 import { DISPOSE } from "../common/dispose.js";
 import { Drain } from "../common/drain.js";
-import { known } from "./options.js";
+import { refuseOptions, warnOfOptions } from "../common/ignored.js";
+import { named, quoted } from "../common/names.js";
+import { mustReturn } from "../common/update.js";
+import { UNSUPPORTED, known } from "./options.js";
 import { warn } from "../common/warn.js";
 import { Hold } from "./lite_lock.js";
 import { inTurn } from "./turns.js";
@@ -65,6 +67,8 @@ async function addressOf(session, what) {
   return address;
 }
 
+/** Names a key, a lock or an election in errors. */
+const nameOf = (id) => named(...id);
 /** The address for requests to a leader. */
 const mailboxOf = (id, { owner, generation }) => [owner, ...id, generation].join("/");
 const isSame = (one, other) => ["generation", "revision", "vacant"].every((name) => one?.[name] === other?.[name]);
@@ -101,8 +105,8 @@ class Cluster {
   }
 
   /** The checked options of a call that takes a `timeout`. */
-  #known(method, options, names, report) {
-    const checked = known(options, names, report);
+  #known(method, options, names) {
+    const checked = known(options, names);
     return { ...checked, timeout: timeoutOf(method, checked, this.#defaultTimeout) };
   }
 
@@ -124,7 +128,6 @@ class Cluster {
   }
 
   async leave(options) {
-    noOptions(options, "drain");
     const draining = this.#drain.beforeLeave(options);
     if (draining) await draining;
     this.#membership.leave();
@@ -142,7 +145,8 @@ class Cluster {
 
   /** A holder's record ends with its `session`. Stored records can have `owner: null`, which means no owner. */
   async #isOver({ until, owner, session = owner }) {
-    return until <= Date.now() || (session && this.#tab.isGone(session));
+    // The clock comes last, because the deadline can pass during the other check.
+    return (session && (await this.#tab.isGone(session))) || until <= Date.now();
   }
 
   async #read(id) {
@@ -192,10 +196,14 @@ class Cluster {
     });
   }
 
+  #callOn(id, limits, work, mayRepeat) {
+    return this.#membership.call({ ...limits, what: nameOf(id) }, work, mayRepeat);
+  }
+
   /** Makes a call that can make an update lose. */
   #change(id, limits, task) {
     const hasTurn = this.#retries.has(limits.signal);
-    return this.#membership.call(limits, (over) => (hasTurn ? task() : inTurn(this.#tab, id, over, task)));
+    return this.#callOn(id, limits, (over) => (hasTurn ? task() : inTurn(this.#tab, id, over, task)));
   }
 
   async put(key, value, options) {
@@ -222,7 +230,7 @@ class Cluster {
         if (chosen && (chosen.won || !overwrites)) return chosen;
       }
     };
-    return mutable ? this.#change(id, limits, write) : this.#membership.call(limits, write);
+    return mutable ? this.#change(id, limits, write) : this.#callOn(id, limits, write);
   }
 
   /** Resolves to `undefined` if the entry that was in the way has ended. */
@@ -236,8 +244,9 @@ class Cluster {
     if (record.vacant) return undefined;
     if (!(await this.#isOver(record))) return { ...shown(record), won };
     await this.#vacate(id, record);
-    if (won) throw new PaxosError("LeaseEnded", "the session or deadline is over; the value may have been visible");
-    return undefined;
+    if (!won) return undefined;
+    const why = "its session or deadline is over; the value may have been visible";
+    throw new PaxosError("LeaseEnded", `${nameOf(id)}: ${why}`);
   }
 
   /** Replaces the value of an entry that has `version`, or of any. Resolves to `undefined` if the key is vacant. */
@@ -245,7 +254,7 @@ class Cluster {
     for (;;) {
       const record = await this.#read(id);
       if (record.vacant) return undefined;
-      checkRevisable(record, leases);
+      checkRevisable(record, leases, nameOf(id));
       const expected = version ?? { generation: record.generation };
       if (!isAt(record, expected)) return { ...shown(record), won: false };
       const next = (old) => (isAt(old, expected) ? { ...old, value, revision: old.revision + 1 } : undefined);
@@ -264,15 +273,15 @@ class Cluster {
     const [, key] = id;
     if (typeof change !== "function") throw invalid("update: expected a function");
     const checked = this.#known("update", options, "timeout expiresIn session");
-    return this.#membership.call(checked, async (signal) => {
+    return this.#callOn(id, checked, async (signal) => {
       // The signal covers the timeout of all steps.
       const step = { timeout: Infinity, signal };
       let took;
       const attempt = async () => {
         const found = await this.get(key, step);
-        if (found) checkRevisable(found, {});
+        if (found) checkRevisable(found, {}, nameOf(id));
         const start = performance.now();
-        const value = await change(found?.value);
+        const value = await mustReturn(change, nameOf(id), PaxosError)(found?.value);
         took = performance.now() - start;
         if (found) return this.swap(key, found, value, step);
         return this.put(key, value, { ...checked, mutable: true, ...step });
@@ -292,7 +301,7 @@ class Cluster {
 
   async #get(id, limits, wait) {
     const read = (over) => (wait ? this.#first(id, over, isThere) : this.#read(id));
-    const record = await this.#membership.call(limits, read, true);
+    const record = await this.#callOn(id, limits, read, true);
     return record.vacant ? undefined : shown(record);
   }
 
@@ -304,7 +313,7 @@ class Cluster {
     return this.#change(id, limits, async () => {
       const record = await this.#read(id);
       if (!isAt(record, version ?? record)) return false;
-      if (!record.erasable) throw invalid("this entry was not put as erasable");
+      if (!record.erasable) throw invalid(`${nameOf(id)} was not put as erasable`);
       return (await this.#vacate(id, record, version?.revision)).changed;
     });
   }
@@ -314,7 +323,10 @@ class Cluster {
   }
 
   async lock(name, options, task) {
-    if (task === undefined) [options, task] = [undefined, options];
+    if (typeof options === "function") {
+      refuseOptions(task, "lock takes its options before the callback");
+      [options, task] = [undefined, options];
+    }
     // Web Locks cannot count their holders.
     if (options?.limit) throw new PaxosError("Unsupported", `limit: ${UNSUPPORTED}`);
     const { by = true, ...how } = this.#known("lock", options, "timeout steal mode ifAvailable by");
@@ -323,7 +335,7 @@ class Cluster {
       throw invalid('options.steal: cannot be used with ifAvailable or mode: "shared"');
     }
     if (typeof task !== "function") throw invalid("lock: expected a function");
-    const { held, lost } = (await this.#acquire(`the lock "${name}"`, id, copied(by), how)) ?? {};
+    const { held, lost } = (await this.#acquire(nameOf(id), id, copied(by), how)) ?? {};
     if (!held) return task(null);
     try {
       const result = await this.#drain.call(held, () => task(held));
@@ -348,7 +360,7 @@ class Cluster {
       for (;;) {
         await this.#tab.resumed;
         over.throwIfAborted();
-        const hold = new Hold(this.#tab, id.join("/"));
+        const hold = new Hold(this.#tab, id.join("/"), nameOf(id));
         try {
           if (!(await hold.take({ mode, ifAvailable, steal }, over))) return void hold.free();
           const held = this.#grant(id, mode, hold, await this.#enter(id, value, hold));
@@ -362,7 +374,14 @@ class Cluster {
         }
       }
     };
-    return this.#membership.call(limits, take, true);
+    return this.#callOn(id, limits, take, true).catch(async (error) => {
+      if (error?.code !== "Timeout" || limits.signal.aborted) throw error;
+      // The store may be what has taken so long.
+      const { record } = (await Promise.race([this.#store.transact(id), sleep(100)]).catch(ignore)) ?? {};
+      if (!record?.owner) throw error;
+      const holder = typeof record.value === "string" ? quoted(record.value) : `the tab ${record.owner}`;
+      throw new PaxosError("Timeout", `${error.message}: it is held by ${holder}`);
+    });
   }
 
   #grant(id, mode, hold, record) {
@@ -383,7 +402,7 @@ class Cluster {
         throw invalid(`detach: ${UNSUPPORTED}`);
       },
       release(options) {
-        noOptions(options);
+        warnOfOptions("release", options);
         return release();
       },
       [DISPOSE]: release,
@@ -407,12 +426,12 @@ class Cluster {
   }
 
   election(name, options) {
-    noOptions(options);
+    refuseOptions(options, "election takes no options; pass them to campaign");
     const id = ["election", text(name, "name")];
     let office;
     const campaign = async (value, options) => {
       const [copy, how] = [copied(value), this.#known("campaign", options, "timeout steal")];
-      return (office = (await this.#acquire(`the leadership of "${name}"`, id, copy, how)).held);
+      return (office = (await this.#acquire(named("leadership of", name), id, copy, how)).held);
     };
     const server = new Server({
       name,
@@ -425,12 +444,12 @@ class Cluster {
     return {
       campaign: (value, options) => server.adopt(campaign(value, options)),
       serve: (handler, options) => server.serve(handler, known(options, "value concurrent onLead work")),
-      resign: async (options) => office?.release(options),
-      leader: async (options) => this.#get(id, this.#known("leader", options, "timeout", warn)),
+      resign: async (options) => (warnOfOptions("resign", options), office?.release()),
+      leader: async (options) => this.#get(id, this.#known("leader", options, "timeout")),
       observe: (options) => this.#states(id, options),
       call: async (request, options) => {
         const [limits, copy] = [this.#known("call", options, "timeout retry"), copied(request)];
-        return this.#membership.call(limits, (over) => this.#ask(id, copy, limits.retry, over), limits.retry);
+        return this.#callOn(id, limits, (over) => this.#ask(id, copy, limits.retry, over), limits.retry);
       },
     };
   }

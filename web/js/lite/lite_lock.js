@@ -17,6 +17,7 @@ const GRACE = 200;
 export class Hold {
   #tab;
   #name;
+  #what;
   /** Ends the ids of all sessions of this lock. It has no slash, at which every release cuts an id off. */
   #suffix;
   #released;
@@ -27,9 +28,10 @@ export class Hold {
   /** Aborted when the lock is lost, or free. */
   ended = anySignal(this.lost, this.#freed.signal);
 
-  constructor(tab, name) {
+  constructor(tab, name, what) {
     this.#tab = tab;
     this.#name = name;
+    this.#what = what;
     this.#suffix = `:${encodeURIComponent(JSON.stringify(name))}`;
     /** It has a presence lock, as a tab has, so tabs of every release see it end. */
     this.session = tab.id + crypto.randomUUID() + this.#suffix;
@@ -37,7 +39,8 @@ export class Hold {
   }
 
   #lose() {
-    this.#lost.abort(new PaxosError("LeaseEnded", "another tab took over, or this tab was frozen or has left"));
+    const why = "another tab took over, or this tab was frozen or has left";
+    this.#lost.abort(new PaxosError("LeaseEnded", `${this.#what}: ${why}`));
   }
 
   /** Resolves once the session has ended and the lock is free. */

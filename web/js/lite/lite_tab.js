@@ -3,11 +3,11 @@
 import { locks } from "../browser/lock_manager.js";
 import { Broadcasts } from "../browser/tab_broadcasts.js";
 import { PaxosError, REFUSE, invalid } from "../common/errors.js";
+import { refuseOptions } from "../common/ignored.js";
 import { sleep } from "../common/sleep.js";
 import { firstAborted as aborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
 import { withoutProxies } from "./values.js";
-import { noOptions } from "./warnings.js";
 
 /** So many messages wait in a mailbox. */
 const MAILBOX = 1_000;
@@ -158,7 +158,7 @@ export class Tab {
       const { id, from, data, asks } = mailbox.shift();
       if (asks) this.say({ took: id });
       const answer = async (value, options) => {
-        noOptions(options);
+        refuseOptions(options, "answer takes no options");
         return this.say({ re: id, value: copied(value) });
       };
       const refuse = () => this.say({ re: id, error: ["Refused", "the receiver has failed, and will not answer"] });

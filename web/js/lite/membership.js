@@ -11,7 +11,7 @@ import { onAbort, unlessAborted } from "../common/waiting.js";
 import { Tab } from "./lite_tab.js";
 import { Store } from "./store.js";
 
-/** @typedef {{ timeout?: number, signal?: AbortSignal }} Limits */
+/** @typedef {{ timeout?: number, signal?: AbortSignal, what?: string }} Limits `what` names the key or lock. */
 /** @typedef {{ rejoin?: boolean, onCleared?: () => unknown, throwOnLeave?: boolean }} Options */
 
 /** The pause before joining again, in milliseconds. */
@@ -30,12 +30,13 @@ export let restored;
  *
  * @type {<T>(limits: Limits, ended: AbortSignal, work: (over: AbortSignal) => Promise<T>) => Promise<T>}
  */
-async function within({ signal, timeout = Infinity }, ended, work) {
+async function within({ signal, timeout = Infinity, what }, ended, work) {
   const [late, done] = [new AbortController(), new AbortController()];
   const over = anySignal(signal, ended, late.signal);
   over.throwIfAborted();
   if (timeout < Infinity) {
-    sleep(timeout, done.signal).then(() => late.abort(new PaxosError("Timeout", "options.timeout has passed")), ignore);
+    const timedOut = () => new PaxosError("Timeout", what ? `timed out on ${what}` : "timed out");
+    sleep(timeout, done.signal).then(() => late.abort(timedOut()), ignore);
   }
   try {
     return await unlessAborted(work(over), over);

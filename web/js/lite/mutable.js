@@ -41,10 +41,11 @@ export const isAt = (record, { generation, revision }) =>
  *
  * @param {Stored} record
  * @param {Leases} leases
+ * @param {string} what Names the key.
  */
-export function checkRevisable(record, { until = Infinity, owner }) {
-  if (record.revision === undefined) throw new PaxosError("WriteOnce", WRITE_ONCE);
+export function checkRevisable(record, { until = Infinity, owner }, what) {
+  if (record.revision === undefined) throw new PaxosError("WriteOnce", `${what}: ${WRITE_ONCE}`);
   if (until < Infinity || (owner && owner !== record.owner)) {
-    throw invalid("set cannot change a key's session or expiry: erase the key first");
+    throw invalid(`${what}: set cannot change its session or expiry; erase it first`);
   }
 }

@@ -3,7 +3,6 @@
 // Each method reads its arguments at once, so that a caller may change them afterwards. Garbage collection ends nothing: the tab owns its nodes,
 // its sessions and its locks, which end when a method ends them.
 
-import { warnIfAmbiguous } from "../common/ambiguous_keys.js";
 import { bindMethods } from "../common/bound.js";
 import { checkOnRead } from "../common/checked_signal.js";
 import { clock } from "../common/clock.js";
@@ -11,7 +10,9 @@ import { DISPOSE } from "../common/dispose.js";
 import { Drain } from "../common/drain.js";
 import { encode } from "../common/encode.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
-import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
+import { refuseOptions, warnOfOptions } from "../common/ignored.js";
+import { encodeKey, nameOfKey } from "../common/keys.js";
+import { named } from "../common/names.js";
 import { count, seatNumber, sessionId, text, version } from "../common/options.js";
 import { Server, callLeader } from "../common/serve.js";
 import { anySignal } from "../common/signals.js";
@@ -45,12 +46,6 @@ const WATCH = "onQuorum signal";
 /** How long new seats may take to copy all keys, in milliseconds, and how often that is looked at. After that the cluster says what it lacks. */
 const COPYING = 10_000;
 const LOOK = 50;
-
-function keyOf(key) {
-  const bytes = encode(key, "key");
-  warnIfAmbiguous(key);
-  return bytes;
-}
 
 const watch = (tab, begin, options) =>
   withQuorum(tab, untilLeave(tab, tab.iterate(begin, options.signal, tab.unlessCleared)), options);
@@ -102,23 +97,21 @@ export class Cluster extends Handle {
 
   async put(key, value, options) {
     const checked = this.#read("put", options, `erasable mutable ${LEASED}`);
-    if (checked.mutable && checked.erasable === false) {
-      throw invalid("options.erasable: mutable keys are always erasable");
-    }
-    return this.#put(keyOf(key), value, checked);
+    return this.#put(encodeKey(key, true), value, checked);
   }
 
   async set(key, value, options) {
-    return this.#put(keyOf(key), value, { ...this.#read("set", options, `${SLIDING} ${LEASED}`), overwrites: true });
+    const checked = this.#read("set", options, `${SLIDING} ${LEASED}`);
+    return this.#put(encodeKey(key, true), value, { ...checked, overwrites: true });
   }
 
   async swap(key, expected, value, options) {
-    const [bytes, current] = [keyOf(key), version(expected, "version")];
+    const [bytes, current] = [encodeKey(key, true), version(expected, "version")];
     return swap(this.#tab, bytes, current, value, this.#read("swap", options, `${SLIDING} ${KEY}`));
   }
 
   async update(key, change, options) {
-    const [bytes, checked] = [keyOf(key), this.#read("update", options, `${SLIDING} ${LEASED}`)];
+    const [bytes, checked] = [encodeKey(key, true), this.#read("update", options, `${SLIDING} ${LEASED}`)];
     // A promise of a session is awaited only if the key is vacant.
     checked.session?.catch?.(ignore);
     if (mixesTtl(checked)) throw invalid(MIXED_TTL);
@@ -131,9 +124,9 @@ export class Cluster extends Handle {
     const end = performance.now() + timeout;
     // It may be a promise, as `cluster.session` is, which waits for a quorum.
     if (leases.session?.then) {
-      leases.session = await clock.within(timeout, () => tab.timedOut(), (late) => unlessAborted(leases.session, signal, late));
+      const timedOut = () => tab.timedOut(nameOfKey(bytes));
+      leases.session = await clock.within(timeout, timedOut, (late) => unlessAborted(leases.session, signal, late));
     }
-    if ("boundToBucket" in leases && !leases.boundTo) warnIgnored("options.boundToBucket", "it needs boundTo");
     const { session } = leases;
     if ("session" in leases) leases.session = sessionId(session);
     const put = (core, left) => {
@@ -150,7 +143,7 @@ export class Cluster extends Handle {
 
   async get(key, options) {
     const { bucket, local = false, wait = false, ...limits } = this.#read("get", options, `local wait ${KEY}`);
-    const bytes = keyOf(key);
+    const bytes = encodeKey(key);
     return timed(this.#tab, limits, (core, left) => core.get(bucket, bytes, local, wait, left));
   }
 
@@ -159,11 +152,11 @@ export class Cluster extends Handle {
     // The result of a get that found nothing must not make the erase unconditional.
     if (options && "ifVersion" in options) {
       const { generation, revision } = version(options.ifVersion, "options.ifVersion");
-      const [bytes, limits] = [keyOf(key), { timeout, signal }];
+      const [bytes, limits] = [encodeKey(key), { timeout, signal }];
       return timed(this.#tab, limits, (core, left) => core.eraseVersion(bucket, bytes, generation, revision, left));
     }
     // Another seat may have erased the entry before one answers `Overloaded`. A repeat could erase the next entry.
-    return this.#tab.request((core) => core.erase(bucket, keyOf(key), timeout), signal);
+    return this.#tab.request((core) => core.erase(bucket, encodeKey(key), timeout), signal);
   }
 
   async erasePrefix(prefix, options) {
@@ -171,12 +164,12 @@ export class Cluster extends Handle {
   }
 
   async expiry(key, options) {
-    return readExpiry(this.#tab, keyOf(key), this.#read("expiry", options, KEY));
+    return readExpiry(this.#tab, encodeKey(key), this.#read("expiry", options, KEY));
   }
 
   async owner(key, options) {
     const { bucket, ...limits } = this.#read("owner", options, KEY);
-    const bytes = keyOf(key);
+    const bytes = encodeKey(key);
     return timed(this.#tab, limits, (core, left) => core.owner(bucket, bytes, left));
   }
 
@@ -187,7 +180,7 @@ export class Cluster extends Handle {
 
   watch(key, options) {
     const { bucket, from, ...rest } = this.#read("watch", options, `bucket from ${WATCH}`);
-    return watch(this.#tab, (core) => core.watch(bucket, keyOf(key), from), rest);
+    return watch(this.#tab, (core) => core.watch(bucket, encodeKey(key), from), rest);
   }
 
   watchPrefix(prefix, options) {
@@ -219,7 +212,7 @@ export class Cluster extends Handle {
   }
 
   election(name, options) {
-    warnAllIgnored(options, "election takes no options; pass them to campaign");
+    refuseOptions(options, "election takes no options; pass them to campaign");
     return new Election(this, text(name, "name"));
   }
 
@@ -232,8 +225,9 @@ export class Cluster extends Handle {
   async register(given, value, options) {
     const [name, item, checked] = [text(given, "name"), encode(value), this.#read("register", options, HELD)];
     const take = fromCluster(this.#tab, checked, (core, timeout) => core.register(name, item, timeout));
-    const wait = (signal) => hold(this.#tab, take, { ...checked, signal, value: item });
-    return (await this.#tab.drain.acquire(`the name "${name}"`, checked.signal, wait))?.held;
+    const what = named("name", name);
+    const wait = (signal) => hold(this.#tab, take, { ...checked, signal, what, value: item });
+    return (await this.#tab.drain.acquire(what, checked.signal, wait))?.held;
   }
 
   async whereis(name, options) {
@@ -348,7 +342,6 @@ export class Cluster extends Handle {
   }
 
   async leave(options) {
-    warnAllIgnored(options, "leave takes only drain", "drain");
     const draining = this.#tab.drain.beforeLeave(options);
     if (draining) await draining;
     this.#tab.leave();
@@ -411,14 +404,15 @@ class Election extends Handle {
     this.#tab.hasCampaigned = true;
     const prepare = (core, timeout) => core.campaign(this.#name, item, timeout, checked.steal ?? false);
     const take = fromCluster(this.#tab, checked, prepare);
-    const wait = (signal) => hold(this.#tab, take, { ...checked, signal, value: item });
-    const owner = await this.#tab.drain.acquire(`the leadership of "${this.#name}"`, checked.signal, wait);
+    const what = named("leadership of", this.#name);
+    const wait = (signal) => hold(this.#tab, take, { ...checked, signal, what, value: item });
+    const owner = await this.#tab.drain.acquire(what, checked.signal, wait);
     this.#offices = [...this.#offices.filter((office) => this.#tab.holdings.has(office)), owner];
     return owner?.held;
   }
 
   async resign(options) {
-    warnAllIgnored(options, "resign takes no options");
+    warnOfOptions("resign", options);
     await Promise.all(this.#offices.splice(0).map((office) => office.confirmRelease()));
   }
 

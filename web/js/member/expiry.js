@@ -1,6 +1,7 @@
 // Reads a key's deadline and TTL.
 
 import { clock } from "../common/clock.js";
+import { nameOfKey } from "../common/keys.js";
 import { anySignal } from "../common/signals.js";
 import { timed } from "./calls.js";
 
@@ -14,5 +15,5 @@ export function readExpiry(tab, key, { bucket, timeout, signal }) {
   /** @param {AbortSignal} late */
   const read = (late) =>
     timed(tab, { timeout, signal: anySignal(signal, late) }, (core) => core.expiry(bucket, key));
-  return clock.within(timeout, () => tab.timedOut(), read);
+  return clock.within(timeout, () => tab.timedOut(nameOfKey(key)), read);
 }

@@ -6,7 +6,7 @@ import { checkOnRead } from "../common/checked_signal.js";
 import { decode } from "../common/decode.js";
 import { DISPOSE } from "../common/dispose.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
-import { warnAllIgnored } from "../common/ignored.js";
+import { warnOfOptions } from "../common/ignored.js";
 import { read } from "../common/options.js";
 import { unlessAborted } from "../common/waiting.js";
 import { Iteration, retryOverloaded } from "./calls.js";
@@ -59,7 +59,7 @@ export function endAbandoned(tab) {
  * signals. A page that is frozen leaves the queue, since it could not use its turn, and is the last in it when it goes on. `show` gets a signal
  * for the time in the queue.
  */
-export async function hold(tab, take, { timeout, signal, session, value }, lock, show) {
+export async function hold(tab, take, { timeout, signal, session, what, value }, lock, show) {
   const end = performance.now() + timeout;
   if (value.length > SMALL) await tab.admit([], value, async () => {}, { timeout, signal });
   for (;;) {
@@ -71,7 +71,7 @@ export async function hold(tab, take, { timeout, signal, session, value }, lock,
     try {
       const attempt = (left) => tab.guard((stall) => take(left, signal, over.signal, stall));
       const owner = await retryOverloaded(tab, { timeout: end - performance.now(), signal }, attempt);
-      if (!owner || !over.signal.aborted) return owner?.grant(session !== undefined);
+      if (!owner || !over.signal.aborted) return owner?.grant(what, session !== undefined);
       owner.lose("frozen");
     } catch (error) {
       if (error !== over.signal.reason) throw error;
@@ -109,6 +109,8 @@ export class Owner {
   #unwanted = new AbortController();
   #release;
   #isDetached = false;
+  /** Names it in errors. */
+  #what = "the request";
   /** Whether the tab left while it held this with a TTL. */
   #isLeftHeld = false;
   /** Whether it was granted with a TTL. It then stays held when the page is frozen or the tab leaves. */
@@ -130,7 +132,7 @@ export class Owner {
       },
       messages: (options) => this.#messages(read("messages", options, "signal")),
       release: async (options) => {
-        warnAllIgnored(options, "release takes no options");
+        warnOfOptions("release", options);
         if (this.#isDetached) throw invalid("cannot release after a detach: use endSession");
         await this.confirmRelease();
       },
@@ -157,7 +159,8 @@ export class Owner {
   }
 
   /** Called when the holder gets it, as opposed to a place in the queue. */
-  grant(sharesSession) {
+  grant(what, sharesSession) {
+    this.#what = what;
     // Keys attached to `held.session` end with this, so it has to differ from the ID of a session that lives on.
     if (sharesSession) this.lease += `#${randomHex(8)}`;
     this.outlivesTab = hasTtl(this.session);
@@ -180,7 +183,7 @@ export class Owner {
     [this.#holding, this.#release] = [undefined, Promise.resolve()];
     this.#unwanted.abort();
     this.#tab.holdings.delete(this);
-    this.#lost.abort(new PaxosError("LeaseEnded", LOSSES[why]));
+    this.#lost.abort(new PaxosError("LeaseEnded", `${this.#what}: ${LOSSES[why]}`));
   }
 
   #messages({ signal }) {
@@ -199,7 +202,7 @@ export class Owner {
       if (this.#tab.isFrozen && ["frozen", "stored"].includes(loss)) return;
       if (loss === "suspended") loss = "expired";
     }
-    this.#lost.abort(new PaxosError("LeaseEnded", LOSSES[loss]));
+    this.#lost.abort(new PaxosError("LeaseEnded", `${this.#what}: ${LOSSES[loss]}`));
     this.release();
   }
 

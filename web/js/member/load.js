@@ -36,18 +36,6 @@ export async function loadWithin(begin, { timeout = Infinity, signal = undefined
   }
 }
 
-/** workerd compiles only imported WebAssembly, so there is nothing to locate: `initSync` must have been called. */
-function checkLoaded(wasm) {
-  const advice = 'import "paxoskv/workerd" instead';
-  try {
-    wasm.checksum(new Uint8Array(), new Uint8Array());
-  } catch {
-    throw refused(`this entry point cannot load WebAssembly in workerd: ${advice}`);
-  }
-  console.warn(`paxoskv: this entry point shares one WebAssembly instance among all requests: ${advice}`);
-  return wasm;
-}
-
 /**
  * Chromium may never finish a streaming compilation that a freeze has interrupted, so each `resume` starts another.
  *
@@ -75,7 +63,8 @@ function sourceAt(url) {
 
 /** Loads it from the address that `locate` returns, unless the page has called `init` before. */
 export async function load(wasm, locate, folder = buildOf(wasm)) {
-  if (isWorkerd()) return checkLoaded(wasm);
+  // All requests would share one instance.
+  if (isWorkerd()) throw refused('this entry point does not work in workerd: import "paxoskv/workerd" instead');
   let url;
   try {
     url = outsideViteDeps(locate(), [folder, "paxoskv_bg.wasm"].filter(Boolean).join("/"));

@@ -4,8 +4,10 @@ import { held, post } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { encode } from "../common/encode.js";
 import { invalid } from "../common/errors.js";
-import { warnAllIgnored } from "../common/ignored.js";
+import { refuseOptions } from "../common/ignored.js";
+import { named } from "../common/names.js";
 import { text } from "../common/options.js";
+import { MAX_KEY, MAX_VALUE } from "../common/sizes.js";
 import { readCall } from "./call_options.js";
 import { Iteration, retryOverloaded } from "./calls.js";
 import { fromCluster, hold } from "./held.js";
@@ -25,21 +27,20 @@ const clientOf = (session) => session.split(".")[0];
 
 /** Calls a function while this tab holds a lock. */
 export async function lock(tab, given, options, task) {
-  const name = text(given, "name");
-  if (typeof options === "function") warnAllIgnored(task, "lock takes its options before the callback");
+  // The browser's queue takes longer names than a cluster.
+  const name = text(given, "name", tab.plan.queues ? MAX_VALUE : MAX_KEY);
+  if (typeof options === "function") refuseOptions(task, "lock takes its options before the callback");
   if (typeof options === "function") [options, task] = [undefined, options];
   if (typeof task !== "function") throw invalid("lock: expected a callback function");
   const checked = readCall(tab, "lock", options, "mode limit ifAvailable steal by ttl session timeout signal");
   const { mode: asked = "exclusive", limit, ifAvailable, steal, by = true, ttl, session, ...timed } = checked;
   const tenure = ttl === undefined && session === undefined ? undefined : { ttl, session };
-  if (ifAvailable && steal) throw invalid("lock: steal cannot be used with ifAvailable");
-  if (steal && asked === "shared") throw invalid('lock: steal cannot be used with mode: "shared"');
-  if (limit && (steal || asked === "shared")) throw invalid('lock: limit cannot be used with steal or mode: "shared"');
   const mode = limit > 1 ? "shared" : asked;
   const request = { name, mode, limit, by, ifAvailable, steal, tenure };
   const take = tab.plan.queues ? queueUp : askCluster;
-  const wait = (signal) => take(tab, request, { ...timed, signal, session, value: name + by });
-  const owner = await tab.drain.acquire(`the lock "${name}"`, timed.signal, wait);
+  const what = named("lock", name);
+  const wait = (signal) => take(tab, request, { ...timed, signal, session, what, value: name + by });
+  const owner = await tab.drain.acquire(what, timed.signal, wait);
   if (!owner) return task(null);
   try {
     const result = await tab.drain.call(owner.held, () => task(Object.assign(owner.held, { name, mode })));
@@ -77,11 +78,10 @@ export function holders(tab, options) {
   const begin = (core, ...how) => core.locks(false, ...how);
   if (!tab.plan.queues) return listing(tab, { timeout, signal, ...mode }, begin, present);
   let rows;
-  const queued = new Iteration(async (...signals) => {
+  return new Iteration(async (...signals) => {
     rows ??= queuedHolders(await listQueue(tab, timeout, ...signals)).map(present);
     return rows.shift();
   }, signal);
-  return Object.assign(queued, { stale: false });
 }
 
 /** Who holds locks, and who waits for them. */
@@ -99,12 +99,10 @@ export async function query(tab, options) {
 
 async function queryCluster(tab, timeout, signal, options) {
   const own = [...tab.lockRequests].flatMap(({ lock }) => lock ?? []);
-  let stale = false;
   const list = async (shared) => {
     const all = [];
     const listed = listing(tab, { timeout, signal, ...options }, (core, ...how) => core.locks(shared, ...how));
     for await (const holder of listed) all.push(holder);
-    stale ||= listed.stale;
     return all;
   };
   const id = tab.id ?? clientOf((await openSession(tab, true, { timeout, signal })).session.id);
@@ -114,6 +112,5 @@ async function queryCluster(tab, timeout, signal, options) {
   const describe = (mode) => ({ key, owner, generation }) => ({ name: key, mode, clientId: clientOf(owner), fencingToken: generation });
   // A caller that wants a lock alone is listed while it waits for those that share it to leave.
   const alone = holders.filter(({ key }) => !sharers.some((sharer) => sharer.key === key));
-  const result = { held: [...alone.map(describe("exclusive")), ...sharers.map(describe("shared"))], pending };
-  return stale ? { ...result, stale } : result;
+  return { held: [...alone.map(describe("exclusive")), ...sharers.map(describe("shared"))], pending };
 }

@@ -4,8 +4,9 @@ import { clock } from "../common/clock.js";
 import { encode } from "../common/encode.js";
 import { PaxosError, invalid } from "../common/errors.js";
 import { Guess } from "../common/guess.js";
+import { nameOfKey } from "../common/keys.js";
 import { keepingTurn } from "../common/slow_update.js";
-import { queuesOf, updateInTurn } from "../common/update.js";
+import { mustReturn, queuesOf, updateInTurn } from "../common/update.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
 import { timed } from "./calls.js";
 
@@ -42,7 +43,8 @@ export async function update(tab, key, change, create, { bucket, timeout, signal
   if (typeof change !== "function") throw invalid("update: expected a function");
   const end = performance.now() + timeout;
   const left = () => end - performance.now();
-  const timedOut = () => new PaxosError("Timeout", "the function of update took too long; nothing was changed");
+  const what = nameOfKey(key);
+  const timedOut = () => new PaxosError("Timeout", `${what}: update's function took too long; nothing was changed`);
   const limited = (/** @type {() => unknown} */ work, /** @type {() => Error} */ error) =>
     clock.within(left(), error, (/** @type {AbortSignal} */ late) => unlessLeaving(tab, work(), signal, late));
   const get = (/** @type {boolean} */ isGuess) =>
@@ -51,15 +53,17 @@ export async function update(tab, key, change, create, { bucket, timeout, signal
   let tries = 0;
   /** @type {import("../common/update.js").Steps} */
   const steps = {
+    what,
     async get(turn) {
-      if (turn) await limited(() => turn, () => tab.timedOut());
+      if (turn) await limited(() => turn, () => tab.timedOut(what));
       return (tries++ === 0 && guess.from(await get(true))) || get(false);
     },
     put: (value) => create(value, left()),
     swap: (version, value) =>
       guess.swap(value, () => swap(tab, key, version, value, { bucket, timeout: left(), signal, ttl, changeTtl })),
   };
-  const compute = (/** @type {unknown} */ old) => limited(() => guess.apply(change, old), timedOut);
+  const checked = mustReturn(change, what, PaxosError);
+  const compute = (/** @type {unknown} */ old) => limited(() => guess.apply(checked, old), timedOut);
   return updateInTurn(queuesOf(tab), `${key} ${bucket}`, ...keepingTurn(compute, steps), PaxosError);
 }
 

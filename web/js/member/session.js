@@ -4,7 +4,7 @@ import { decode } from "../common/decode.js";
 import { DISPOSE } from "../common/dispose.js";
 import { encode } from "../common/encode.js";
 import { REFUSE } from "../common/errors.js";
-import { warnAllIgnored } from "../common/ignored.js";
+import { refuseOptions, warnOfOptions } from "../common/ignored.js";
 import { read } from "../common/options.js";
 import { unlessAborted } from "../common/waiting.js";
 import { follow, timed } from "./calls.js";
@@ -38,7 +38,7 @@ class Message extends Handle {
   }
 
   async answer(answer, options) {
-    warnAllIgnored(options, "answer takes no options");
+    refuseOptions(options, "answer takes no options");
     const [bytes, received] = [encode(answer), this.#received];
     this.#received = undefined;
     if (received) await this.#tab.call(() => received.answer(bytes));
@@ -133,7 +133,7 @@ class Session extends Handle {
   }
 
   async close(options) {
-    warnAllIgnored(options, "close takes no options");
+    warnOfOptions("close", options);
     await this.#tab.withinDefault(this.#close());
   }
 

@@ -207,9 +207,14 @@ export class Tab {
     return follow(this.changes, read, signal);
   }
 
-  /** The error of a call that ran out of time. */
-  timedOut() {
-    return this.#explain(toError(this.informed.core.timedOut()));
+  /**
+   * The error of a call that ran out of time.
+   *
+   * @param {string} [what] Names its key or lock.
+   */
+  timedOut(what) {
+    const error = toError(this.informed.core.timedOut());
+    return this.#explain(what ? new PaxosError(error.code, `${what}: ${error.message}`) : error);
   }
 
   /** Limits the wait for a call that takes no options. The call itself continues in the background. */

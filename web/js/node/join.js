@@ -4,7 +4,7 @@ import { isMainThread } from "node:worker_threads";
 
 import { clock } from "../common/clock.js";
 import { PaxosError, invalid } from "../common/errors.js";
-import { read, text } from "../common/options.js";
+import { FLAG, read, text } from "../common/options.js";
 import { tagOf } from "../common/realms.js";
 import { unlessAborted } from "../common/waiting.js";
 import { readCall } from "../member/call_options.js";
@@ -32,11 +32,6 @@ const DRAIN = 10_000;
 
 /** @param {unknown} value */
 const isText = (value) => typeof value === "string";
-
-const FLAG = {
-  expected: "true or false",
-  read: (/** @type {unknown} */ value) => (typeof value === "boolean" ? value : undefined),
-};
 
 const KINDS = {
   elastic: FLAG,
@@ -151,12 +146,14 @@ function readOptions(given) {
   }
   if (options.memory && options.data !== undefined) throw invalid("options.data: cannot be used with `memory`");
   if (options.data === "") throw invalid("options.data: expected a directory");
+  // An environment file with CRLF would otherwise select another directory, and so an empty store.
+  if (!options.memory && /\p{Cc}/u.test(options.data ?? process.env.XDG_DATA_HOME ?? "")) {
+    throw invalid(`${options.data ? "options.data" : "XDG_DATA_HOME"}: has a control character, such as a line ending`);
+  }
   if (typeof options.leaveOnSignal === "number" && !isMainThread) {
     throw invalid("options.leaveOnSignal: a worker gets no signals; have the main thread tell it to leave({ drain })");
   }
-  const endless = ["autoReplace", "sessionGrace", "suspendAfter", "peerTimeout", "heartbeat"];
-  const refused = endless.find((option) => given[option] === Infinity);
-  if (refused) throw invalid(`options.${refused}: expected at most a day, in milliseconds`);
+  if (given.autoReplace === Infinity) throw invalid("options.autoReplace: expected at most a day, in milliseconds");
   return options;
 }
 

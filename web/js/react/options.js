@@ -1,7 +1,7 @@
 // Compares and checks the arguments of the React hooks, which callers usually create again on every render.
 
+import { invalid } from "../common/errors.js";
 import { tagOf } from "../common/realms.js";
-import { warn } from "../common/warn.js";
 
 /**
  * A string that is the same for values with the same type and contents. Functions are compared by their source.
@@ -22,20 +22,17 @@ export function fingerprint(value, parents = []) {
 }
 
 /**
- * Returns a hook's options, and warns about those that it does not have.
+ * Returns a hook's options, and refuses those that it does not have.
  *
  * @param {string} hook
  * @param {unknown} options
  * @param {string[]} names
  */
 export function known(hook, options, names) {
-  if (typeof (options ?? {}) !== "object") {
-    warn(`${hook} ignores options: expected an object`);
-    return {};
-  }
+  if (tagOf(options ?? {}) !== "Object") throw invalid(`options of ${hook}: expected a plain object`);
   for (const [name, value] of Object.entries(options ?? {})) {
     if (value === undefined || names.includes(name)) continue;
-    warn(`${hook} ignores options.${name}: expected one of ${names.join(", ")}`);
+    throw invalid(`options.${name}: not an option of ${hook}; expected one of ${names.join(", ")}`);
   }
   return options ?? {};
 }
@@ -43,19 +40,19 @@ export function known(hook, options, names) {
 /** @typedef {{ join?: unknown, options?: Record<string, any> }} Joining */
 
 /**
- * Warns about arguments of a hook that differ from those of the shared membership. Values may be secrets, so only
- * names are logged.
+ * Refuses arguments of a hook that differ from those of the shared membership, except those that only limit the
+ * joining. Values may be secrets, so the error has only names.
  *
  * @param {Joining} used
  * @param {Joining} given
  */
-export function warnIfDifferent(used, given, hook = "useCluster") {
+export function checkSame(used, given, hook = "useCluster") {
   const compare = (/** @type {string} */ name, /** @type {unknown} */ one, /** @type {unknown} */ other) => {
     if (one === other || other === undefined || fingerprint(one) === fingerprint(other)) return;
-    warn(`${hook} ignores ${name}: a cluster of this name is already joined with a different one`);
+    throw invalid(`${name}: ${hook} has already joined with a different one; pass the same in every component`);
   };
   compare("join", used.join, given.join);
   for (const [name, value] of Object.entries(given.options ?? {})) {
-    compare(`options.${name}`, used.options?.[name], value);
+    if (name !== "timeout" && name !== "signal") compare(`options.${name}`, used.options?.[name], value);
   }
 }

@@ -1,5 +1,6 @@
 // `usePrefix`. `react.d.ts` documents it.
 
+import { invalid } from "../common/errors.js";
 import { ON_LISTED } from "../common/listed.js";
 import { nextTurn } from "../common/waiting.js";
 import { fingerprint, known } from "./options.js";
@@ -11,6 +12,7 @@ import { show, useListener, useSubscription } from "./react.js";
 /** @type {(cluster: Cluster, prefix: string, options?: unknown) => KeyState[] | undefined} */
 export function usePrefix(cluster, prefix, options) {
   const { bucket, onQuorum } = Object(known("usePrefix", options, ["bucket", "onQuorum"]));
+  if (cluster && typeof prefix !== "string") throw invalid('prefix: expected a string, which is "" for all keys');
   const notify = useListener(onQuorum);
   /** @param {SetEntries} setEntries */
   const watch = (setEntries) => watchEntries(cluster, prefix, { bucket, onQuorum: notify }, setEntries);

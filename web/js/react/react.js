@@ -5,7 +5,7 @@ import { useEffect, useMemo, useRef, useState, useSyncExternalStore } from "reac
 import { throwUncaught } from "../common/errors.js";
 import { sleep } from "../common/sleep.js";
 import { campaign } from "./campaign.js";
-import { fingerprint, known, warnIfDifferent } from "./options.js";
+import { checkSame, fingerprint, known } from "./options.js";
 
 // By the cluster's name: components share one membership, since a second one would take another seat.
 const memberships = new Map();
@@ -19,9 +19,11 @@ const RESIGN_TIMEOUT = 10_000;
 const LONGEST_CLEARING = 5_000;
 
 export function useCluster(join, name, options) {
-  let membership = memberships.get(name);
-  if (!membership) memberships.set(name, (membership = new Membership(name, { join, options })));
-  useEffect(() => warnIfDifferent(membership.joining, { join, options }));
+  // Without a name, the ticket or the pass selects the cluster.
+  const id = name || fingerprint([options?.ticket, options?.http]);
+  let membership = memberships.get(id);
+  if (!membership) memberships.set(id, (membership = new Membership(id, name, { join, options })));
+  useEffect(() => checkSame(membership.joining, { join, options }));
   const { cluster, error } = useSyncExternalStore(membership.subscribe, membership.read, () => NOWHERE);
   if (error) throw error;
   return cluster;
@@ -90,6 +92,7 @@ export function useListener(listener) {
 const NOWHERE = { cluster: undefined, error: undefined };
 
 class Membership {
+  #id;
   #name;
   #readers = new Set();
   #state = NOWHERE;
@@ -97,7 +100,8 @@ class Membership {
   #stay;
   #leaving;
 
-  constructor(name, joining) {
+  constructor(id, name, joining) {
+    this.#id = id;
     this.#name = name;
     this.joining = joining;
   }
@@ -167,7 +171,7 @@ class Membership {
   #leave() {
     this.#stay = undefined;
     // Whoever comes next may have other options.
-    if (memberships.get(this.#name) === this) memberships.delete(this.#name);
+    if (memberships.get(this.#id) === this) memberships.delete(this.#id);
     if (this.#state.cluster) leave(this.#state.cluster);
     this.#set(NOWHERE);
   }

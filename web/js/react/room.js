@@ -4,7 +4,7 @@ import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from "r
 
 import { invalid } from "../common/errors.js";
 import { keepLink, wantedLink, watchLink, writeLink } from "./link.js";
-import { warnIfDifferent } from "./options.js";
+import { checkSame } from "./options.js";
 import { CONNECTING, Visit } from "./visit.js";
 
 /** @import { RoomState, Rooms, UseRoomOptions } from "../react.js" */
@@ -32,7 +32,7 @@ export function useRoom(source, given) {
   const read = () => Visit.find(name)?.state ?? CONNECTING;
   const state = useSyncExternalStore(useCallback(subscribe, [name]), read, () => CONNECTING);
 
-  useEffect(() => warnIfDifferent({ options: Visit.find(name)?.options ?? options }, { options }, "useRoom"));
+  useEffect(() => checkSame({ options: Visit.find(name)?.options ?? options }, { options }, "useRoom"));
   useEffect(() => {
     const isCurrent = link && address === readAddress();
     linked.current = link ? state.room : undefined;

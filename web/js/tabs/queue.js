@@ -7,6 +7,7 @@ import { isFree, whenFree } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
 import { ignore } from "../common/errors.js";
+import { named, quoted } from "../common/names.js";
 import { firstAborted, onAbort, unlessAborted } from "../common/waiting.js";
 import { Owner } from "../member/held.js";
 import { hasTtl } from "../member/tenure.js";
@@ -30,9 +31,19 @@ async function isInForce(row, monitor) {
   return !row.over.aborted;
 }
 
+/** The rows before those of the requests that wait. */
+const ahead = new WeakMap();
+
+/** Names the lock of a request that has timed out, and its holders. */
+function lockOf(request) {
+  const [holders] = split((ahead.get(request) ?? []).filter(({ over }) => !over.aborted));
+  const names = holders.map(({ by, session }) => (by === true ? `the session ${session}` : quoted(by)));
+  return named("lock", request.name) + (names.length > 0 ? `, held by ${names.join(", ")}` : "");
+}
+
 /** Resolves to the owner of a lock, or to `undefined` where it was only tried, and another has it. */
 export function takeInTurn(tab, request, timeout, ...signals) {
-  return clock.within(timeout, () => tab.timedOut(), async (late) => {
+  return clock.within(timeout, () => tab.timedOut(lockOf(request)), async (late) => {
     for (;;) {
       [...signals, late].forEach((signal) => signal?.throwIfAborted());
       const outcome = await queueOf(tab).request(request, [...signals, late]);
@@ -133,6 +144,7 @@ export class Queue {
     try {
       const { rows, at } = await unlessAborted(place.entered, ...signals);
       this.#unwritten.delete(request);
+      ahead.set(request, rows.slice(0, at));
       // Another tab removes a row whose session has ended.
       onAbort([rows[at].over], () => owner.lose("ended"));
       await this.#tokens.reserve(rows[at].token, ...signals);

@@ -36,22 +36,22 @@ export function fullHandleOf(membership) {
 /**
  * A listing waits for the next member, but cannot continue there once it has returned a key.
  *
- * @template {import("../types/cluster.js").Iteration<any> & { stale?: boolean }} T
+ * @template {import("../types/cluster.js").Iteration<any>} T
  * @param {Membership} membership
  * @param {{ signal?: AbortSignal | undefined } | undefined} options
  * @param {(cluster: Cluster) => T} list
  */
 function listing(membership, options, list) {
-  /** @type {{ items: T, leaving: AbortSignal } | undefined} */
-  let current;
+  /** @type {AbortSignal | undefined} That of the member that lists. */
+  let left;
   let hasBegun = false;
   /** @param {Member} member */
   const open = ({ cluster, leaving }) => {
-    if (hasBegun) throw current?.leaving.reason;
-    return (current = { items: list(cluster), leaving }).items;
+    if (hasBegun) throw left?.reason;
+    left = leaving;
+    return list(cluster);
   };
-  const items = membership.stream(options, open, () => (hasBegun = true));
-  return Object.defineProperty(items, "stale", { get: () => current?.items.stale ?? false });
+  return membership.stream(options, open, () => (hasBegun = true));
 }
 
 /** @type {(membership: Membership, ...given: Parameters<Cluster["watchPrefix"]>) => unknown} */

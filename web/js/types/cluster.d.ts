@@ -9,7 +9,7 @@ export type { ListedMember, Member, Presence } from "./presence.js";
 export type { Handler, LeaderCallOptions, Leading, ServeOptions } from "./serve.js";
 export type { SeatRelease, SeatState, SeatStatus, Status } from "./status.js";
 
-/** A key: any value that can be put; most are strings. */
+/** A key: any value that can be put, without `undefined` in it; most are strings. */
 export type Key = unknown;
 
 /** Milliseconds. `Infinity` is the same as leaving it out, except that it lifts a `defaultTimeout`. */
@@ -74,8 +74,8 @@ export interface PutOptions extends KeyOptions {
   /** The key is vacant once this session has ended; `cluster.session` may be passed as it is. */
   session?: SessionLike | Promise<SessionLike> | undefined;
   /**
-   * The key is vacant once the clocks of a quorum of seats are past that moment: a `Date`, or milliseconds since 1970.
-   * For a duration use `expiresIn`, because `Date.now()` may be wrong.
+   * The key is vacant once the clocks of a quorum of seats are past that moment: a `Date`, or milliseconds since 1970,
+   * which are at least 10¹². For a duration use `expiresIn`. A write whose moment has passed rejects with `LeaseEnded`.
    */
   until?: Date | Milliseconds | undefined;
   /** The key is vacant after so many milliseconds, by the clocks of the seats: this machine's may be wrong. */
@@ -240,17 +240,12 @@ export interface Iteration<T> extends AsyncIterableIterator<T, undefined, unknow
   [Symbol.asyncIterator](): Iteration<T>;
 }
 
-/** By default, a listing includes every write that was acknowledged before it began, or is marked as `stale`. */
+/** By default, a listing includes every write that was acknowledged before it began, and needs a quorum. */
 export interface ListOptions {
-  /** Waits for a quorum or fails, like `get`, instead of returning a stale listing. */
+  /** Names the default: the listing waits for a quorum or fails, like `get`. It excludes `local`. */
   consistent?: boolean | undefined;
   /** Lists what one seat has learned, without a quorum. */
   local?: boolean | undefined;
-}
-
-export interface MaybeStale {
-  /** True if no quorum answered, so that acknowledged writes may be missing. Read it after the last item. */
-  readonly stale?: boolean;
 }
 
 /**
@@ -432,8 +427,9 @@ export interface Cluster extends Disposes {
   /**
    * Associates a key with a value, once: a later put gets the value that was chosen.
    *
-   * Keys and values are `undefined`, `null`, booleans, numbers, BigInts, strings, `Date`, `Uint8Array` and the other
-   * typed arrays, and arrays, plain objects, `Map` and `Set` of such. Anything else is an `InvalidArgument`.
+   * Keys and values are `null`, booleans, numbers, BigInts, strings, `Date`, `Uint8Array` and the other
+   * typed arrays, and arrays, plain objects, `Map` and `Set` of such. Values can also be or contain `undefined`.
+   * Anything else is an `InvalidArgument`.
    */
   put<T>(key: Key, value: T, options?: PutOptions): Promise<Chosen<T>>;
   /** The value that was chosen for a key, if any. */
@@ -456,6 +452,7 @@ export interface Cluster extends Disposes {
   /**
    * Reads a key, applies `change` and swaps the result in, until a swap wins. For a vacant key, `change` gets
    * `undefined` and the key is created as mutable. It may run several times, and only its last result takes effect.
+   * It must return the new value: `undefined` is refused.
    */
   update<T>(
     key: Key,
@@ -467,7 +464,7 @@ export interface Cluster extends Disposes {
   /** The `id` of the session that a key is bound to, if any. */
   owner(key: Key, options?: KeyOptions): Promise<string | undefined>;
   /** The text keys that begin with `prefix`, or all keys. Text sorts by length first. */
-  keys<T = unknown>(prefix?: string, options?: PrefixOptions & TimedOptions & ListOptions): Iteration<Listed<T>> & MaybeStale;
+  keys<T = unknown>(prefix?: string, options?: PrefixOptions & TimedOptions & ListOptions): Iteration<Listed<T>>;
   /**
    * The states of a key, now and as they change, each later than the one before. A slow reader skips states, but never the
    * last.
@@ -501,17 +498,17 @@ export interface Cluster extends Disposes {
     task: (held: HeldLock | null) => R | PromiseLike<R>,
   ): Promise<R>;
   /** The locks that are held, each with its holder's mode and limit, and the number of waiters. */
-  locks(options: TimedOptions & ListOptions & { details: true }): Iteration<Listed<string | true> & LockDetails> & MaybeStale;
+  locks(options: TimedOptions & ListOptions & { details: true }): Iteration<Listed<string | true> & LockDetails>;
   /**
    * The locks that are held: `key` is a lock's name, `value` is what its holder gave as `by`, or
    * `true`, `generation` is its fencing token, and `owner` is its holder's session. A shared lock is there once for each holder.
    */
-  locks(options?: TimedOptions & ListOptions & { details?: boolean | undefined }): Iteration<Listed<string | true>> & MaybeStale;
+  locks(options?: TimedOptions & ListOptions & { details?: boolean | undefined }): Iteration<Listed<string | true>>;
   /**
    * Like `navigator.locks.query()`. `held` are the holders in the whole cluster, and `pending` the requests that wait in this browser. With
    * native nodes or `memory`, a request of another tab is there once it has waited for 50 ms.
    */
-  query(options?: TimedOptions & ListOptions): Promise<{ held: (LockInfo & { fencingToken: number })[]; pending: LockInfo[] } & MaybeStale>;
+  query(options?: TimedOptions & ListOptions): Promise<{ held: (LockInfo & { fencingToken: number })[]; pending: LockInfo[] }>;
   /** The election of that name. */
   election<T = unknown>(name: string): Election<T>;
   /**

@@ -11,7 +11,7 @@ export interface JoinOptions extends CallOptions {
   /**
    * The links of this tab: `"tabs"` to the tabs of this origin, `"ws"` to the addresses in `ws`, `"libp2p"` to those in `libp2p`;
    * several can be used at once. Unless set: `"ws"` and `"libp2p"` where there are such addresses, else `"tabs"`. With `[]` the
-   * node has no links.
+   * node has no links. It must name each kind for which there are addresses.
    */
   transport?: Transport | Transport[] | undefined;
   /**
@@ -75,7 +75,7 @@ export interface JoinOptions extends CallOptions {
   timeout?: Milliseconds | undefined;
   /**
    * A tab that is busy, or shows a dialog, keeps its sessions and locks for this long at least. 60 s between tabs. This sets `suspendAfter` to 1.25
-   * and `sessionGrace` to 1.5 times as much. The same for all members.
+   * and `sessionGrace` to 1.5 times as much, so it excludes `sessionGrace`. The same for all members.
    */
   sessionSilence?: Milliseconds | undefined;
   /**
@@ -133,7 +133,7 @@ export function join(name: string, options?: JoinOptions): Promise<Cluster>;
  * do what the pass says. It asks the node at the address `http`, or else the one that the page comes from.
  */
 export function join(
-  options: { ticket: `pass1.${string}`; http?: string; strict?: boolean } &
+  options: { ticket: `pass1.${string}`; http?: string } &
     Pick<JoinOptions, "throwOnLeave" | "defaultTimeout">,
 ): Promise<import("../http.js").Client>;
 

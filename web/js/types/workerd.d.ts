@@ -24,6 +24,7 @@ export interface ClusterOptions extends Pick<Common, Settings | "secret" | "quot
   clusterSize?: number | undefined;
 }
 
+/** `quota` and `autoReplace` need a `seat`. */
 export interface JoinOptions extends ClusterOptions, Pick<Common, "storage" | "links" | "timeout" | "signal"> {
   /** Needs `storage`. The class `Seat` provides both. */
   seat?: number | undefined;

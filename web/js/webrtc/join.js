@@ -1,7 +1,7 @@
 // Creates, joins and deletes rooms.
 
 import { invalid } from "../common/errors.js";
-import { warnAllIgnored } from "../common/ignored.js";
+import { refuseOptions } from "../common/ignored.js";
 import { checkNoMissedInvitation, noteJoin } from "./invitation.js";
 import { follow, recover } from "./moves.js";
 import { checkSecureContext, readOptions } from "./options.js";
@@ -28,10 +28,11 @@ export async function createRoom(given) {
   return handleOf(await create(options));
 }
 
-/** @type {(first: unknown, second?: object) => Promise<Room>} */
+/** @type {(first: unknown, second?: { ticket?: unknown }) => Promise<Room>} */
 export async function join(first, second) {
-  if (typeof first !== "string") warnAllIgnored(second, "join({ ticket }) takes all options in its first argument");
-  const given = typeof first === "string" ? { ticket: first, ...second } : first;
+  if (typeof first !== "string") refuseOptions(second, "join({ ticket }) takes all options in its first argument");
+  else if ((second?.ticket ?? first) !== first) throw invalid("options.ticket: join already has one as its argument");
+  const given = typeof first === "string" ? { ...second, ticket: first } : first;
   const { ticket: text, ...options } = readOptions("join", given);
   noteJoin();
   const ticket = await readTicket(text);

@@ -2,7 +2,7 @@
 
 import { isBroken } from "../common/encode.js";
 import { invalid, refused } from "../common/errors.js";
-import { read } from "../common/options.js";
+import { FLAG, kind, read } from "../common/options.js";
 import { ICE_SERVERS, areIceServers } from "./ice.js";
 import { MAX_RELAY, SETTINGS } from "./ticket.js";
 
@@ -17,18 +17,7 @@ const SESSION_GRACE = 5_000;
 /** In UTF-16 code units. */
 const MAX_MEMBER_ID = 128;
 
-/** The times for which `read` would replace `Infinity` with the default. */
-const FINITE = ["sessionGrace", "suspendAfter", "peerTimeout", "heartbeat"];
-
-/** @type {(expected: string, isValid: (value: any) => boolean) => object} */
-const kind = (expected, isValid) => ({
-  expected,
-  read: (/** @type {unknown} */ value) => (isValid(value) ? value : undefined),
-});
-
 const isString = (/** @type {unknown} */ value) => typeof value === "string";
-
-const FLAG = kind("true or false", (value) => typeof value === "boolean");
 
 const KINDS = {
   shrink: FLAG,
@@ -68,8 +57,6 @@ export function readOptions(method, given) {
   checkSecureContext();
   const names = `${method === "join" ? "ticket vote " : ""}shrink ${NAMES}`;
   const options = { ...DEFAULTS, ...read(method, given, names, KINDS) };
-  const endless = FINITE.find((name) => Object(given)[name] === Infinity);
-  if (endless) throw invalid(`options.${endless}: must be finite`);
   if (options.relay && options.signalling) throw invalid("options.signalling: cannot be used with `relay`");
   if (options.storage && options.persist) throw invalid("options.persist: cannot be used with `storage`");
   if (options.vote !== false && !options.storage && !globalThis.indexedDB) {

@@ -40,6 +40,8 @@ export class Registration {
   #leaving;
   #tag;
   #changes = new Changes();
+  /** @type {import("../types/cluster.js").Chosen | undefined} The result of the last write. */
+  #entry;
   #isRunning = false;
   /** @type {unknown} The last value that was stored. With `undefined`, the member only receives broadcasts. */
   #value;
@@ -102,9 +104,14 @@ export class Registration {
     const session = await ownSession(tabOf(this.#cluster));
     this.#own = tabOf(this.#cluster).sessions.get(session.id);
     if (this.#tag && this.#session !== session) await this.#storeTag(session);
-    // Unlike a set, a swap whose outcome is unknown cannot overwrite a later value.
-    await this.#cluster.update(session.id, () => value, { ...OPTIONS, session });
-    this.#value = value;
+    // Unlike a set, a swap whose outcome is unknown cannot overwrite a later value. `update` cannot store `undefined`.
+    let entry = this.#session === session ? this.#entry : undefined;
+    do {
+      entry = await (entry
+        ? this.#cluster.swap(session.id, entry, value, OPTIONS)
+        : this.#cluster.put(session.id, value, { ...OPTIONS, session, mutable: true }));
+    } while (!entry?.won);
+    [this.#entry, this.#value] = [entry, value];
     if (this.#session === session) return;
     this.#session = session;
     session.ended.then(() => {

@@ -4,7 +4,7 @@ import { clock } from "../common/clock.js";
 import { PaxosError } from "../common/errors.js";
 import { unlessAborted } from "../common/waiting.js";
 import { Cluster } from "../member/cluster.js";
-import { warnAboutJoin } from "../member/join_warnings.js";
+import { checkEffects } from "../member/join_checks.js";
 import { SIZE, makePlan, seatsUpTo } from "../member/plan.js";
 import { start } from "../member/start.js";
 import { newInstance } from "./instance.js";
@@ -50,7 +50,7 @@ export async function startMember(name, options, voter) {
   // A spare never bootstraps. `Seat` restarts its node itself, so it needs none of `spare.js`, which runs a second one.
   Object.assign(plan, { isSpare: false, setup: { ...plan.setup, spare: plan.isSpare } });
   Object.assign(plan, { mayRepeatFrames: Boolean(options.links) });
-  warnAboutJoin(name, { autoReplace: options.autoReplace, secret: options.secret, quota: options.quota }, plan);
+  checkEffects(name, { autoReplace: options.autoReplace, secret: options.secret, quota: options.quota }, plan);
   const late = () => new PaxosError("Timeout", "timed out while joining: increase options.timeout");
   const tab = await clock.within(options.timeout, late, (/** @type {AbortSignal} */ timeout) =>
     unlessAborted(start(plan, [options.signal, timeout]), options.signal, timeout),
