@@ -32,16 +32,26 @@ test("wrong options name their remedy", LIMIT, async (t) => {
     [{ noBootstrap: 1 }, "InvalidArgument", /options.noBootstrap: expected true or false/],
     [{ peers: ["192.0.2.1:7401"], secret: undefined }, "InvalidArgument", /options.secret: required/],
     [{ listen: "0.0.0.0:0", secret: undefined }, "InvalidArgument", /options.secret: required/],
+    [{ secret: "\r\n" }, "InvalidArgument", /options.secret: the cluster secret is empty/],
     [{ listen: "7401" }, "InvalidArgument", /options.listen: expected host:port/],
     [{ seat: 1 }, "InvalidArgument", /not an option/],
     [{ leaveOnSignal: "SIGTERM" }, "InvalidArgument", /options.leaveOnSignal: expected true, false, or the time/],
     [{ memory: true }, "InvalidArgument", /cannot be used with `memory`/],
+    [{ data: `${options.data}\r` }, "InvalidArgument", /options.data: has a control character/],
     [{ maxValue: 1 }, "InvalidArgument", /max_value/],
     [{ data: `${options.data}/file` }, "Storage", /cannot use .*file/],
   ]) {
     await assert.rejects(join("jobs", { ...options, ...wrong }), { code, message });
   }
   await ready(await start(t, options));
+});
+
+test("a short secret creates no cluster", LIMIT, async (t) => {
+  t.mock.method(console, "warn", () => {});
+  const secret = "fifteen letters";
+  const refusal = { code: "InvalidArgument", message: /at least 16 bytes/ };
+  const options = { ...(await settings(1)), secret };
+  await assert.rejects(async () => ready(await start(t, options)), refusal);
 });
 
 test("a waiting instance names who is missing", LIMIT, async (t) => {

@@ -35,6 +35,11 @@ test("a function that fails on an outdated guess runs again", async (t) => {
   assert.equal((await cluster.update("k", (n) => (assert.ok(n > 0), n - 1))).value, 0);
 });
 
+test("a function that returns nothing only for an outdated guess runs again", async (t) => {
+  const { cluster } = await open(t, "o");
+  assert.equal((await cluster.update("k", (n) => n || undefined)).value, 1);
+});
+
 test("a result that is too large only for an outdated guess is computed again", async (t) => {
   const { cluster } = await open(t, "o");
   assert.equal((await cluster.update("k", (n) => n || "x".repeat(2 << 20))).value, 1);

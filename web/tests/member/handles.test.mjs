@@ -1,10 +1,13 @@
 // Arguments, options and handles of the entry points with WebAssembly, on a cluster of one seat.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 import { runInNewContext, runInThisContext } from "node:vm";
 
+import { encode } from "../../pkg/lib/encode.js";
+import { tabOf } from "../../pkg/member/cluster.js";
 import { join } from "../../pkg/ws/paxoskv.js";
 
 const { reactive, ref } = createRequire(new URL("../../examples/bundlers/", import.meta.url))("vue");
@@ -95,33 +98,82 @@ test("a TTL release that leave interrupts or precedes fails", async (t) => {
   await assert.rejects(election.resign(), { code: "Closed" });
 });
 
-test("an option without an effect is named in one warning", async (t) => {
-  const warnings = [];
-  t.mock.method(console, "warn", (warning) => warnings.push(warning));
+test("an option that would have no effect is refused", async (t) => {
   const cluster = await open(t);
-  await (await cluster.register("listener", 1)).release(new Event("click"));
-  assert.deepEqual(warnings, []);
   for (const [name, call] of [
     ["secret", () => open(t, { secret: "sixteen bytes or more" })],
     ["persist", () => open(t, { persist: true })],
+    ["quota", () => open(t, { seat: [], quota: 1e6 })],
     ["autoReplace", () => open(t, { seat: [], autoReplace: 1000 })],
     ["autoReplace", () => open(t, { autoReplace: Infinity })],
     ["sessionSilence", () => open(t, { sessionSilence: 1000 })],
     ["sessionGrace", () => open(t, { sessionGrace: Infinity })],
+    ["clusterSize", () => open(t, { seat: "free" })],
     ["options.seat", () => open(t, { clusterSize: 3, seat: [1, 2] })],
+    ["name", () => join("demo", { ticket: "pass1.x", http: "/" })],
+    ["timeout", () => join({ ticket: "pass1.x", http: "/" }, { timeout: 1 })],
     ["boundToBucket", () => cluster.put("key", 1, { boundToBucket: "other" })],
+    ["expiresIn", () => cluster.put("key", 1, { until: 3_600_000 })],
+    ["until", () => cluster.set("key", 1, { until: Math.floor(Date.now() / 1000) + 3600 })],
     ["AbortSignal", () => cluster.get("key", new AbortController().signal)],
-    ["ifAvailable", () => cluster.lock("l", Boolean, { ifAvailable: true })],
-    ["ttl", () => cluster.election("e", TTL)],
-    ["timeout", () => cluster.election("e").resign({ timeout: 1 })],
-    ["timeout", async () => (await cluster.register("name", 1)).release({ timeout: 1 })],
-    ["timeout", async () => (await cluster.openSession()).close({ timeout: 1 })],
-    ["timeout", () => cluster.leave({ timeout: 1 })],
+    ["ifAvailable", () => cluster.lock("l", assert.fail, { ifAvailable: true })],
+    ["before the callback", () => cluster.lock("l", assert.fail, 5000)],
+    ["ttl", async () => cluster.election("e", TTL)],
   ]) {
-    await call();
-    await call();
-    assert.deepEqual(warnings.splice(0).map((warning) => warning.includes(name)), [true], String(call));
+    await assert.rejects(call, { code: "InvalidArgument", message: RegExp(name) }, String(call));
   }
+  assert.equal(await cluster.get("key"), undefined);
+});
+
+test("methods that serve as listeners run whatever they get, and name an unknown option", async (t) => {
+  const warnings = [];
+  t.mock.method(console, "warn", (warning) => warnings.push(warning));
+  for (const [stray, count] of [[new Event("click"), 0], [{ drian: 1 }, 4]]) {
+    const cluster = await open(t);
+    await cluster.election("e").resign(stray);
+    await (await cluster.register("name", 1)).release(stray);
+    await (await cluster.openSession()).close(stray);
+    assert.equal(await cluster.whereis("name"), undefined);
+    await cluster.leave(stray);
+    assert.deepEqual(warnings.splice(0).map((text) => text.includes("options.drian")), Array(count).fill(true));
+  }
+});
+
+test("undefined is neither a key nor the result of an update", async (t) => {
+  t.mock.method(console, "warn", () => {});
+  const cluster = await open(t);
+  await cluster.set("accounts", { first: 1 });
+  const forgetful = cluster.update("accounts", (accounts) => void accounts.first++);
+  await assert.rejects(forgetful, { code: "InvalidArgument", message: /the key "accounts".*undefined/ });
+  assert.deepEqual((await cluster.get("accounts")).value, { first: 1 });
+  for (const call of [
+    () => cluster.update("vacant", (old) => old),
+    ...["get", "erase", "watch", "owner", "expiry"].map((method) => async () => cluster[method](undefined)),
+    ...[undefined, ["user", undefined], { id: undefined }, new Set([undefined])].flatMap((key) => [
+      () => cluster.put(key, 1),
+      () => cluster.set(key, 1),
+      () => cluster.swap(key, "0.0", 1),
+      () => cluster.update(key, () => 1),
+    ]),
+  ]) {
+    await assert.rejects(call, { code: "InvalidArgument", message: /undefined/ });
+  }
+
+  // A stored key that contains it stays reachable.
+  const key = ["user", undefined];
+  await tabOf(cluster).call((core) => core.put("", encode(key), encode(1), { erasable: true }, Infinity));
+  assert.deepEqual([(await cluster.get(key)).value, await cluster.erase(key)], [1, true]);
+});
+
+test("errors name the key or the lock, without control characters", async (t) => {
+  const [cluster, name, shown] = [await open(t), "a\n\x9b", /"a\\n\\u009b"/];
+  await assert.rejects(cluster.update(name, () => new Promise(() => {}), { timeout: 100 }), { message: shown });
+  await cluster.put(name, 1);
+  await assert.rejects(cluster.update(name, assert.fail), { code: "WriteOnce", message: shown });
+  const stolen = cluster.lock(name, async ({ signal }) => {
+    await Promise.all([once(signal, "abort"), cluster.lock(name, { steal: true }, Boolean)]);
+  });
+  await assert.rejects(stolen, { code: "LeaseEnded", message: shown });
 });
 
 test("the timeout of join covers the search for a free seat", async (t) => {

@@ -41,12 +41,12 @@ test("keys are encoded and found ambiguous as the table says", () => {
   }
 });
 
-test("paxoskv/http sends the JSON that the table says", async (t) => {
+test("with typed: false, paxoskv/http sends the JSON that the table says", async (t) => {
   t.mock.method(console, "warn", () => {});
   const server = createServer(({ url }, response) => response.end(JSON.stringify({ url })));
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close());
-  const client = connect(`http://127.0.0.1:${server.address().port}`);
+  const client = connect(`http://127.0.0.1:${server.address().port}`, { typed: false });
   for (const { name, key, sent } of rows) {
     if (sent.text === "-") {
       await assert.rejects(client.get(key), name);

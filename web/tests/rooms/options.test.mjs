@@ -58,7 +58,7 @@ test("bad options are named", async () => {
     [{ vote: false }, /not an option of createRoom/],
     [{ seat: 1 }, /not an option of createRoom/],
     [{ links() {} }, /not an option of createRoom/],
-    [{ sessionGrace: Infinity }, /options.sessionGrace: must be finite/],
+    [{ sessionGrace: Infinity }, /options.sessionGrace: expected a finite/],
     [{ storage: undefined }, /no IndexedDB/],
   ]) {
     await isInvalid(createRoom(alone(options)).then((room) => room.leave()), message);

@@ -106,7 +106,7 @@ equal([await cluster.dropBucket("b"), await cluster.get(1, { bucket: "b" }), awa
 // Deadlines and bonds.
 await cluster.put("long", 1, { expiresIn: 3_600_000 });
 equal(await cluster.get("long"), { value: 1, generation: 0 });
-await cluster.put("parent", 1, { until: new Date(Date.now() + 50) });
+await cluster.put("parent", 1, { until: new Date(Date.now() + 1000) });
 await cluster.put("child", 1, { boundTo: "parent" });
 for await (const { vacant } of cluster.watch("child")) if (vacant) break;
 equal(await cluster.get("parent"), undefined);

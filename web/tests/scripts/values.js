@@ -29,6 +29,12 @@ export async function javaScriptWritesWhatRustWritesAndReadsItAgain() {
 export async function aKeyIsTheOneThatRustWrites() {
   const cluster = await alone();
   for (const { cbor, script, value } of await vectors("key")) {
+    // A write refuses `undefined` in its key.
+    if (script.includes("undefined")) {
+      equal([script, hex(encode(value))], [script, cbor]);
+      equal([script, (await fails(cluster.put(value, cbor))).code], [script, "InvalidArgument"]);
+      continue;
+    }
     equal([script, (await cluster.put(value, cbor)).value], [script, cbor]);
     equal([script, (await cluster.get(decode(unhex(cbor))))?.value], [script, cbor]);
   }

@@ -35,13 +35,12 @@ describe("paxoskv/http", { concurrency: true, timeout: 120_000 }, () => {
     assert.deepEqual(await client.get("k"), FOUND);
   });
 
-  test("lists at a node that has a quorum, and is stale only if none has", async (t) => {
-    const page = (key, stale) => () => ({ keys: [{ key, ...FOUND }], next: null, stale });
-    const unready = (answer) => (url) => (url === "/readyz" ? NO_QUORUM : answer());
-    for (const [other, expected] of [[page("new"), ["new", false]], [never, ["old", true]]]) {
-      const listing = (await clientOf(t, page("old", true), unready(other))).keys();
-      assert.deepEqual([(await listing.next()).value.key, listing.stale], expected);
-    }
+  test("lists at a node that has a quorum, although one of 0.1.2 would answer without it", async (t) => {
+    const page = (key) => ({ keys: [{ key, ...FOUND }], next: null });
+    const cutOff = (url) => (url.includes("consistent=true") ? NO_QUORUM : page("old"));
+    const client = await clientOf(t, cutOff, (url) => (url === "/readyz" ? NO_QUORUM : page("new")));
+    assert.equal((await client.keys().next()).value.key, "new");
+    assert.equal((await (await clientOf(t, cutOff)).keys("", { local: true }).next()).value.key, "old");
   });
 
   test("continues a wait once a slow node is ready", async (t) => {
@@ -72,7 +71,7 @@ describe("paxoskv/http", { concurrency: true, timeout: 120_000 }, () => {
   test("shortens the lifetime for a Date when it retries", async (t) => {
     const sent = [];
     const client = await clientOf(t, (url) => (sent.push(Number(/until=(\d+)/.exec(url)[1])) < 2 ? NO_QUORUM : FOUND));
-    await client.put("k", 1, { until: new Date(Date.now() + 600_000), timeout: "1m 30s" });
+    await client.put("k", 1, { until: new Date(Date.now() + 600_000), timeout: 90_000 });
     assert(sent[1] < sent[0] && sent[0] <= 600_000, String(sent));
   });
 });

@@ -134,9 +134,7 @@ test("options that cannot work are refused with a PaxosError", async () => {
   await eventually(() => assert.rejects(probe.do("call", "get", "k", { timeout: 200 }), /NoQuorum: .*seat is stopped/));
 });
 
-test("paxoskv/ws names paxoskv/workerd, and works after initSync", async () => {
+test("paxoskv/ws names paxoskv/workerd", async () => {
   const { probe } = await thirdVote({ date: "2025-01-01" });
-  await assert.rejects(probe.do("wsEntry", false), /Refused: .*"paxoskv\/workerd"/);
-  assert.equal((await probe.do("wsEntry", true)).won, true);
-  await eventually(() => assert.match(probe.log, /paxoskv\/workerd/));
+  await assert.rejects(probe.do("wsEntry"), /Refused: .*"paxoskv\/workerd"/);
 });

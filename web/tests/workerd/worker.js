@@ -7,7 +7,6 @@ import { PaxosError, Seat, join } from "../../pkg/workerd.js";
 import { ObjectLinks } from "../../pkg/workerd/links.js";
 import { SqliteStore } from "../../pkg/workerd/sqlite.js";
 import * as ws from "../../pkg/ws/paxoskv.js";
-import module from "../../pkg/ws/paxoskv_bg.wasm";
 import { check, fill } from "../releases/data.js";
 import { faults, memorySizes, realNow, stackUsed, stubs, tick, watched } from "./instruments.js";
 
@@ -214,11 +213,7 @@ const ACTIONS = {
   /** What a Worker that forwards public requests lets a stranger do. */
   forward: async ({ SEATS }, url, headers) => (await SEATS.getByName("seat-1").fetch(url, { headers })).status,
 
-  async wsEntry(env, initialises) {
-    if (initialises) ws.initSync({ module });
-    const cluster = await ws.join("default", optionsOf(env));
-    return cluster.put("ws", 1).finally(() => cluster.leave());
-  },
+  wsEntry: (env) => ws.join("default", optionsOf(env)),
 };
 
 export default {

@@ -1,4 +1,4 @@
-//! `paxoskv/lite`: each argument and option takes effect, or is named in an error or a warning.
+//! `paxoskv/lite`: each argument and option takes effect, or is named in an error.
 
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
@@ -27,6 +27,13 @@ fn calls_time_out() {
         "cluster.lock('job', () => cluster.lock('job', { timeout: 20 }, Boolean))",
     ];
     expect(&tab, &late.map(|call| (call, json!("Timeout"))));
+    for (call, names) in [
+        ("get('k', { wait: true, timeout: 20 })", r#"the key "k""#),
+        ("lock('job', () => cluster.lock('job', { timeout: 20 }, Boolean))", r#"the lock "job""#),
+    ] {
+        let thrown = tab.throws(&format!("await cluster.{call}"));
+        assert!(thrown.message.contains(names), "{thrown}");
+    }
     // This is more than a browser's timer can count.
     expect(&tab, &[("cluster.lock('job', { timeout: 2 ** 32 }, Boolean)", json!(true))]);
 
@@ -51,23 +58,24 @@ fn calls_time_out() {
 fn nothing_is_ignored_silently() {
     let (tab, _site) = joined();
     tab.run("window.warnings = []; console.warn = (text) => warnings.push(text.split(': ')[1])");
+    let warnings = tab.run(
+        "await cluster.watch('k', { onQuorum() {} }).next();
+         await cluster.lock('l', (held) => held.release(new Event('click'))).catch(Boolean);
+         await cluster.lock('l', (held) => held.release({ force: true })).catch(Boolean);
+         return warnings",
+    );
+    assert_eq!(warnings, json!(["options.force is ignored"]));
     for (call, named) in [
-        ("put('k', 1, { erasable: 'false' })", &["options.erasable"][..]),
-        ("get('k', { wait: 5000 })", &["options.wait"]),
-        ("get('k', AbortSignal.abort())", &["options"]),
-        ("lock('l', { ifAvailable: 1, steal: 0 }, Boolean)", &["options.ifAvailable", "options.steal"]),
-        ("election('e').leader({ local: true, timeout: '1s' })", &["options.local", "options.timeout"]),
-        ("watch('k', { onQuorum() {} }).next()", &[]),
-        ("election('e', { ttl: 1 })", &["options.ttl"]),
-        ("lock('l', (held) => held.release({ force: true })).catch(Boolean)", &["options.force"]),
-    ] {
-        assert_eq!(
-            tab.run(&format!("await cluster.{call}; return warnings.splice(0)")),
-            json!(named),
-            "{call}"
-        );
-    }
-    for (call, named) in [
+        ("put('new', 1, { erasable: 'false' })", "options.erasable"),
+        ("get('k', { wait: 5000 })", "options.wait"),
+        ("get('k', AbortSignal.abort())", "options"),
+        ("lock('l', { ifAvailable: 1 }, Boolean)", "options.ifAvailable"),
+        ("lock('l', { steal: 0 }, Boolean)", "options.steal"),
+        ("lock('l', Boolean, { ifAvailable: true })", "options.ifAvailable"),
+        ("election('e').leader({ local: true })", "options.local"),
+        ("election('e', { ttl: 1 })", "options.ttl"),
+        ("update('new', () => {})", "undefined"),
+        ("put(['new', undefined], 1)", "key"),
         ("put('new', 1, { session: false })", "options.session"),
         ("put('new', 1, { session: {} })", "options.session"),
         ("put('new', 1, { until: 1 })", "options.until"),

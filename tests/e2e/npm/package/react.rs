@@ -167,27 +167,31 @@ fn inline_keys_and_listeners_are_watched_once() {
 }
 
 #[test]
-fn hooks_name_the_arguments_that_they_ignore() {
+fn hooks_refuse_arguments_that_they_cannot_honour() {
     let (tab, _site) = crate::package::bundlers::tab_with(&Browser::start(Kind::Chromium), HOOKS);
-    let warnings = tab.run(
-        "await settle(() => {
-             const cluster = useCluster(lite.join, 'demo', { transport: ['tabs'] });
-             useCluster(lite.join, 'demo');
-             useCluster(full.join, 'demo', { transport: ['tabs'], memory: true });
-             useKey(cluster, 'k', { buckett: 'b' });
-             useKey(cluster, 'k', 'b');
-             return Boolean(useLeader(cluster, 'chair', 1, { steal: true }).held);
+    tab.run(
+        "window.cluster = await full.join('other');
+         await settle(() => {
+             useCluster(lite.join, 'demo', { transport: ['tabs'] });
+             useCluster(lite.join, 'demo', { transport: ['tabs'], timeout: 600_000 });
+             return Boolean(useCluster(lite.join, 'demo'));
          }, true);
-         return warnings.map((text) => text.split(': ')[1]).sort()",
+         await settle(() => {
+             useCluster(lite.join, 'demo', { transport: ['tabs'] });
+             useCluster(lite.join, 'demo', { rejoin: true });
+             useCluster(lite.join, 'demo');
+         }, 'InvalidArgument')",
     );
-    let expected = [
-        "useCluster ignores join",
-        "useCluster ignores options.memory",
-        "useKey ignores options",
-        "useKey ignores options.buckett",
-        "useLeader ignores options.steal",
-    ];
-    assert_eq!(warnings, json!(expected));
+    for call in [
+        "useKey(cluster, 'k', { buckett: 'b' })",
+        "useKey(cluster, 'k', 'b')",
+        "useKey(cluster, undefined)",
+        "usePrefix(cluster, undefined)",
+        "useLeader(cluster, 'chair', 1, { steal: true })",
+        "[useCluster(lite.join, 'both'), useCluster(full.join, 'both')]",
+    ] {
+        tab.run(&format!("await settle(() => void {call}, 'InvalidArgument')"));
+    }
 }
 
 #[test]

@@ -224,6 +224,16 @@ fn a_database_that_is_closed_or_fails_holds_up_no_lock(kind: Kind) {
         "LeaseEnded"
     );
     assert!(tab.run(TOKEN).as_u64() > before);
+    let late = tab.throws(
+        "await cluster.lock('door', { by: 'anna' }, async () => {
+             for (let timeout = 20; ; timeout *= 2) {
+                 const error = await cluster.lock('door', { timeout }, Boolean).catch((error) => error);
+                 // A slow request can time out before it has seen the queue.
+                 if (error.message.includes('held by') || timeout > 10_000) throw error;
+             }
+         })",
+    );
+    assert!(late.message.contains(r#"the lock "door", held by "anna""#), "{late}");
     let code = "return cluster.lock('door', { timeout: 30_000 }, () => {}).catch(({ code }) => code)";
     assert_eq!(tab.run(&format!("database.close(); {code}")), json!(null), "lost without an event");
     let fail = "database.transaction = () => { throw new DOMException('I/O error', 'UnknownError') }";

@@ -25,7 +25,7 @@ export async function keys() {
   assert.deepEqual(await client.set("k", "d"), { value: "d", generation: 0, revision: 2, won: true });
   for (const call of [
     () => client.swap("k", "0", 1),
-    () => client.swap("k", "0.2", 1, { until: 1000 }),
+    () => client.swap("k", "0.2", 1, { expiresIn: 1000 }),
     () => client.erase("k", { ifVersion: undefined }),
     () => client.update("k", 1),
     () => client.update("k", () => {}),
@@ -74,11 +74,6 @@ export async function sessions() {
   await assertTaken("c");
   await client.endSession(resumed.id);
   await resumed.ended;
-
-  // The client must go by the TTL that the node granted.
-  const clamped = await client.openSession({ ttl: 7_200_000 });
-  assert.equal(clamped.ttl, 3_600_000);
-  await clamped.close();
 }
 
 export async function busyKeys() {

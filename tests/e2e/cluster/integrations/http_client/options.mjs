@@ -1,17 +1,22 @@
-// Options, keys and values: each takes effect, or is refused or warned about by name.
+// Options, keys and values: each takes effect, or is refused by name.
 
 import assert from "node:assert/strict";
+import { createServer } from "node:http";
 import { runInNewContext } from "node:vm";
 
-import { LONG, connect, hangUp, next, proxy, tokenOf, until, urls, warnings } from "./setup.mjs";
+import { LONG, connect, hangUp, listen, next, proxy, tokenOf, until, urls, warnings } from "./setup.mjs";
 
 const [client, other] = urls.map((url) => connect(url));
-const assertWarned = (pattern) => assert.match(warnings.splice(0).join("\n"), pattern);
+const refusal = (options) => ({
+  code: "InvalidArgument",
+  message: RegExp(`options.${Object.keys(options)[0]}:`),
+  outcomeUnknown: false,
+});
 
 async function nullBucket() {
-  await client.put("stored", 1, { bucket: "null" });
-  assert.equal((await client.get("stored", { bucket: null })).value, 1);
-  assertWarned(/options.bucket/);
+  await client.put("stored", 1, { bucket: null });
+  assert.equal((await client.get("stored")).value, 1);
+  assert.equal(await client.get("stored", { bucket: "null" }), undefined);
 }
 
 async function leases() {
@@ -21,7 +26,7 @@ async function leases() {
   await client.erase("parent");
   assert.equal(await client.get("child", { bucket: "b" }), undefined);
   await until(async () => !(await client.get("a")));
-  for (const [at, lease] of [() => ({ until: new Date(Date.now() + 500) }), () => ({ expiresIn: "0.5s" })].entries()) {
+  for (const [at, lease] of [() => ({ until: Date.now() + 500 }), () => ({ expiresIn: "0.5s" })].entries()) {
     // On a busy machine, the lease can end before the write returns.
     const writes = ["put", "set", "update"].map(async (method) => {
       const written = client[method]([method, at], method === "update" ? () => 1 : 1, lease());
@@ -30,99 +35,88 @@ async function leases() {
     });
     await Promise.all(writes);
   }
-  await assert.rejects(client.put("past", 1, { until: new Date(0) }), { code: "LeaseEnded" });
-  await assert.rejects(client.put("past", 1, { until: new Date(NaN) }), { code: "InvalidArgument" });
-  assert.deepEqual(warnings, []);
-  await client.put("moment", 1, { until: Date.now() });
-  assertWarned(/options.until: a duration/);
+}
+
+async function deadlines() {
+  const tooLate = (outcomeUnknown) => ({ code: "LeaseEnded", message: /the key "late"/, outcomeUnknown });
+  for (const until of [new Date(0), Date.now() - 1]) {
+    for (const method of ["put", "set", "update"]) {
+      await assert.rejects(client[method]("late", method === "update" ? () => 1 : 1, { until }), tooLate(false));
+    }
+  }
+  assert.equal(await client.get("late"), undefined);
+
+  const noQuorum = createServer((_, response) =>
+    response.writeHead(503, { connection: "close" }).end('{"status":503,"code":"NoQuorum"}'),
+  );
+  const retried = connect(await listen(noQuorum)).put("late", 1, { until: Date.now() + 300, timeout: LONG });
+  await assert.rejects(retried, tooLate(false));
+
+  // The put wins, and the clock passes the deadline before the response arrives.
+  const [{ now }, deadline] = [Date, Date.now() + LONG];
+  const slow = connect(await proxy("PUT", () => (Date.now = () => deadline)));
+  await assert.rejects(slow.put("late", 1, { until: deadline }).finally(() => (Date.now = now)), tooLate(true));
 }
 
 async function unknownOptions() {
   const [typo, election] = [{ typo: 1 }, client.election("e")];
-  connect(urls, typo);
-  assertWarned(/options.typo: not an option of connect/);
-  const lenient = { put: ["k", 1], get: ["k"], erase: [0], keys: [""], watch: [0], watchPrefix: [""], lock: ["l"] };
-  for (const [method, args] of Object.entries({ ...lenient, status: [] })) {
-    await client[method](...args, typo, tokenOf);
-    assertWarned(new RegExp(`options.typo: not an option of ${method};`));
+  const calls = {
+    ...{ put: [0, 1], get: [0], erase: [0], set: [0, 1], swap: [0, "0.0", 1], update: [0, tokenOf], expiry: [0] },
+    ...{ keys: [""], erasePrefix: ["p"], watch: [0], watchPrefix: [""], lock: ["l"], campaign: [1], leader: [] },
+    ...{ openSession: [], resumeSession: [""], renewSession: [""], endSession: [""], status: [], election: ["e"] },
+  };
+  for (const [method, args] of Object.entries(calls)) {
+    const call = async () => (method in election ? election : client)[method](...args, typo, assert.fail);
+    await assert.rejects(call, refusal(typo));
   }
-  const sessions = { openSession: [], resumeSession: [""], renewSession: [""], endSession: [""] };
-  const strict = { ...sessions, set: [0, 1], swap: [0, "0.0", 1], update: [0, tokenOf], campaign: [1], leader: [] };
-  for (const [method, args] of Object.entries(strict)) {
-    const called = (method in election ? election : client)[method](...args, typo);
-    await assert.rejects(called, { code: "InvalidArgument", message: /options.typo/ });
-  }
-  await assert.rejects(client.get("k", { timeout: -1 }), { code: "InvalidArgument", message: /options.timeout/ });
+  await assert.rejects(client.lock("l", assert.fail, typo), refusal(typo));
+  for (const options of [typo, { typed: "yes" }]) assert.throws(() => connect(urls, options), refusal(options));
   await assert.rejects(client.barrier("b", 2), { code: "Unsupported", message: /barrier/ });
-  await client.lock("l", { ttl: 7_200_000 }, tokenOf);
-  assertWarned(/ttl: lowered/);
+  assert.throws(() => client.session, { code: "Unsupported", message: /openSession/ });
 }
 
-async function strictClient() {
-  const strict = connect(urls, { strict: true });
-  const refusal = (options) => ({ code: "InvalidArgument", message: RegExp(`options.${Object.keys(options)[0]}:`) });
-  const puts = [{ ttl: LONG }, { expiresIn: "soon" }, { mutable: true, erasable: false }, { boundToBucket: "b" }];
-  for (const options of puts) await assert.rejects(strict.put("strict", 1, options), refusal(options));
-  assert.equal(await strict.get("strict"), undefined);
-  for (const options of [{ mode: "read" }, { steal: true, ifAvailable: true }, { session: "none" }]) {
-    await assert.rejects(strict.lock("strict", options, assert.fail), refusal(options));
-  }
-  const typo = { typo: 1 };
-  for (const method of ["get", "erase", "keys", "watch", "watchPrefix"]) {
-    await assert.rejects(async () => strict[method]("strict", typo), refusal(typo));
-  }
-  await assert.rejects(strict.lock("strict", assert.fail, typo), refusal(typo));
-  assert.throws(() => strict.election("strict", typo), refusal(typo));
-  assert.throws(() => connect(urls, { ...typo, strict: true }), refusal(typo));
-  assert((await strict.put("strict", 1, { expiresIn: "10m" })).won);
-  assert(await strict.lock("strict", { ttl: LONG }, Boolean));
-  assert.deepEqual(warnings, []);
-}
-
-/** The previous release ignores these options, so the calls must succeed. */
 async function invalidOptions() {
-  const session = await client.openSession({ ttl: LONG });
-  const entry = { value: 1, generation: 0 };
-  const put = async (options) => {
-    await client.put(options, 1, options);
-    assert.deepEqual(await client.get(options), entry);
-  };
-  const lock = async (options) => assert(await client.lock(JSON.stringify(options), options, Boolean));
-  const first = (method) => async (options) => {
-    const iterator = client[method]("k", options);
-    assert.equal((await next(iterator)).value, 1);
-    await iterator.return();
-  };
+  const put = (options) => client.put("invalid", 1, options);
+  const lock = (options) => client.lock("invalid", options, assert.fail);
   for (const [call, ...cases] of [
-    [put, { expiresIn: "soon" }, { mutable: "perhaps" }, { mutable: true, erasable: false }, { boundToBucket: 7 }],
-    [lock, { timeout: "soon" }, { mode: "readwrite" }, { ifAvailable: "yes" }, { steal: "" }, { session: "mine" }],
-    [lock, { ttl: LONG, session }, { steal: true, ifAvailable: true }, { steal: true, mode: "shared" }],
-    [(options) => client.get("k", options), { local: "yes" }],
-    [(options) => connect(urls[0], options), { typed: "yes" }],
-    [first("watch"), { from: -1 }, { onQuorum: true }, { signal: false }],
+    [put, { ttl: LONG }, { expiresIn: "soon" }, { expiresIn: false }, { mutable: "true" }, { bucket: 7 }],
+    [put, { erasable: false, mutable: true }, { boundToBucket: "b" }, { timeout: "1000" }],
+    [put, { until: LONG }, { until: Math.floor(Date.now() / 1000) }, { until: new Date(NaN) }],
+    [lock, { mode: "read" }, { ifAvailable: 1 }, { session: "mine" }, { ttl: 999 }, { ttl: 86_400_001 }],
+    [lock, { steal: true, ifAvailable: true }, { steal: true, mode: "shared" }, { wait: 1, ifAvailable: true }],
+    [(options) => client.keys("", options), { consistent: true, local: true }],
+    [(options) => client.watch("k", options), { from: -1 }, { onQuorum: true }, { signal: false }],
   ]) {
-    for (const options of cases) {
-      await call(options);
-      assertWarned(new RegExp(`options.${Object.keys(options)[0]} is ignored`));
-    }
+    for (const options of cases) await assert.rejects(async () => call(options), refusal(options));
   }
-  // Warnings are not repeated.
-  await Promise.all([put({ expiresIn: false }), first("keys")({ timeout: "soon" }), client.status({ timeout: -1 })]);
-  await assert.rejects(client.set("s", 1, { expiresIn: "soon" }), { code: "InvalidArgument", message: /expiresIn/ });
-  await session.close();
+  assert.equal(await client.get("invalid"), undefined);
 }
 
-async function misplacedOptions() {
-  await client.lock("l", tokenOf, { by: "me" });
-  client.election("e", { ttl: LONG });
-  assert.equal(client.session, undefined);
-  assertWarned(/options.by is ignored[^]*options.ttl is ignored[^]*cluster.session/);
-  const timed = { timeout: 1 };
-  await (await client.election("misplaced").campaign(1)).release(timed);
-  await client.election("misplaced").resign(timed);
-  await (await client.openSession()).close(timed);
-  await connect(urls).leave(timed);
-  assertWarned(/options.timeout is ignored: release[^]*resign[^]*close[^]*leave/);
+async function undefinedArguments() {
+  await client.set("kept", { n: 1 });
+  for (const call of [
+    () => client.update("kept", (old) => void old.n++),
+    () => client.get(undefined),
+    () => client.set(["user", undefined], 1),
+    () => connect(urls[0], { typed: false }).set({ id: undefined }, 1),
+    () => client.lock(undefined, assert.fail),
+    () => client.endSession(undefined),
+    async () => client.keys(7),
+  ]) {
+    await assert.rejects(call, { code: "InvalidArgument", outcomeUnknown: false });
+  }
+  assert.deepEqual((await client.get("kept")).value, { n: 1 });
+}
+
+async function listeners() {
+  for (const stray of [new Event("click"), { timeout: 1 }]) {
+    await (await client.election("stray").campaign(1)).release(stray);
+    await client.election("stray").resign(stray);
+    await (await client.openSession()).close(stray);
+    await connect(urls).leave(stray);
+    const expected = stray instanceof Event ? /^$/ : /options.timeout is ignored: release.*resign.*close.*leave/;
+    assert.match(warnings.splice(0).join(), expected);
+  }
 }
 
 async function names() {
@@ -137,23 +131,28 @@ async function names() {
 async function values() {
   const source = "[new Map([['a', 1]]), { set: new Set([2n]) }, Uint8Array.of(1, 2), Float32Array.of(3)]";
   const expected = [new Map([["a", 1]]), { set: new Set([2n]) }, Uint8Array.of(1, 2), Float32Array.of(3)];
-  const { value } = await client.set("v", runInNewContext(source));
-  assert.deepEqual(value, expected);
-  assert.deepEqual([value[2].$cbor, JSON.stringify(value[2])], ["420102", '{"$cbor":"420102"}']);
+  assert.deepEqual((await client.set("v", runInNewContext(source))).value, expected);
   assert.equal((await client.update("v", ([map]) => map.set("b", 2))).value.size, 2);
-  assert.deepEqual(warnings, []);
-  assert.deepEqual((await client.set("v", [new Date(0), NaN])).value, ["1970-01-01T00:00:00.000Z", null]);
-  assertWarned(/Date.*typed[^]*NaN/);
-  await assert.rejects(client.set("v", 1n), { code: "InvalidArgument", message: /BigInt/ });
 
-  const typed = connect(urls[0], { typed: true });
-  const all = [...expected, new Date(1), NaN, -0, 2n ** 70n, 2 ** 60, undefined, { $cbor: "00" }, { a: undefined }];
+  const numbers = [0.1, 1.5, 1e-7, 5e-324, Number.MAX_SAFE_INTEGER, NaN, -0, 2 ** 60, 1e300, 5n, 2n ** 60n, 2n ** 70n];
+  const all = [...expected, ...numbers, new Date(1), undefined, { $cbor: "00" }, "\x01".repeat(1_000_000)];
+  for (const value of all) assert.deepEqual((await client.set("v", value)).value, value);
   const key = [Uint8Array.of(1), 2n ** 53n + 1n];
-  await typed.put(key, all, { bucket: "typed" });
-  for (const iterator of [typed.keys("", { bucket: "typed" }), typed.watchPrefix("", { bucket: "typed" })]) {
+  await client.put(key, all, { bucket: "typed" });
+  for (const iterator of [client.keys("", { bucket: "typed" }), client.watchPrefix("", { bucket: "typed" })]) {
     assert.deepEqual(await next(iterator), { key, value: all, generation: 0 });
     await iterator[Symbol.asyncDispose]();
   }
+
+  // Readers of JSON see plain data.
+  await client.set("json", { id: 1234567890123456789n, low: -(2n ** 63n), visits: 0 });
+  await client.update("json", (old) => ({ ...old, visits: undefined }));
+  const stored = await (await fetch(`${urls[0]}/v1/kv/json`)).text();
+  assert.match(stored, /"value":{"id":1234567890123456789,"low":-9223372036854775808}/);
+
+  await connect(urls[0], { typed: false }).put(new Date(0), new Date(1));
+  assert.match(warnings.splice(0).join(), /ambiguous key/);
+  assert.deepEqual((await client.get(new Date(0).toJSON())).value, new Date(1));
 }
 
 async function locks() {
@@ -198,14 +197,15 @@ async function longWaits() {
 }
 
 async function timeouts() {
-  await assert.rejects(client.get("none", { wait: true, timeout: 100 }), { code: "Timeout" });
+  await assert.rejects(client.get("none", { wait: true, timeout: 100 }), { code: "Timeout", message: /"none"/ });
   const silent = connect(await proxy("PUT", () => new Promise(() => {})));
-  await assert.rejects(silent.put("t", 1, { timeout: 100 }), { code: "Timeout", outcomeUnknown: true });
+  const unanswered = { code: "Timeout", message: /the key "t"/, outcomeUnknown: true };
+  await assert.rejects(silent.put("t", 1, { timeout: 100 }), unanswered);
 }
 
 export async function options() {
   await nullBucket();
   for (const check of [leases, unknownOptions, names, values, locks, disposal, longWaits, timeouts]) await check();
-  for (const check of [invalidOptions, misplacedOptions, strictClient]) await check();
+  for (const check of [deadlines, invalidOptions, undefinedArguments, listeners]) await check();
   assert.deepEqual(warnings, []);
 }
