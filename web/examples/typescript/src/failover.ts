@@ -2,9 +2,9 @@
 
 import { PaxosError, connect } from "paxoskv/http";
 
-const cluster = connect(["https://kv1:7401", "https://kv2:7401", "https://kv3:7401"], { typed: true, strict: true });
+const cluster = connect(["https://kv1:7401", "https://kv2:7401", "https://kv3:7401"]);
 
-await cluster.update("visits", (count) => Number(count) + 1, { guess: true });
+await cluster.update("visits", (count) => Number(count) + 1, { guess: false });
 
 try {
   await cluster.put("orders/17", "paid", { timeout: 5_000 });

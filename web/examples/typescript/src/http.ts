@@ -9,8 +9,8 @@ export async function theme(cluster: Client): Promise<string> {
 }
 
 export async function tour(): Promise<void> {
-  const cluster = connect("http://127.0.0.1:7401", { pass: "pass1.…", strict: true });
-  const same: Client = await join({ ticket: "pass1.…", http: "http://127.0.0.1:7401", strict: true });
+  const cluster = connect("http://127.0.0.1:7401", { pass: "pass1.…" });
+  const same: Client = await join({ ticket: "pass1.…", http: "http://127.0.0.1:7401" });
   await same.get("founder");
   const { won, generation } = await cluster.put("founder", { name: "anna" }, { erasable: true });
   const token: number = await cluster.lock("printer", { ttl: 30_000 }, (held) => held.fencingToken);

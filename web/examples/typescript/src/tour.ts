@@ -62,10 +62,10 @@ export async function values(cluster: Cluster): Promise<void> {
   if (typeof anything?.value === "string") console.log(anything.value.length);
   await cluster.get("later", { wait: true, signal: AbortSignal.timeout(1_000) });
 
-  await cluster.put(undefined, new Map([[1, new Set([2n])]]), { erasable: true, until: Date.now() + 30_000 });
+  await cluster.put(null, new Map([[1, new Set([2n])]]), { erasable: true, until: Date.now() + 30_000 });
   await cluster.put("brief", 1, { expiresIn: 30_000 });
   await cluster.put("child", Float64Array.of(1, 2), { boundTo: "founder", boundToBucket: "", until: new Date() });
-  const erased: boolean = await cluster.erase(undefined);
+  const erased: boolean = await cluster.erase(null);
   const owner: string | undefined = await cluster.owner("founder");
   console.log(erased, owner);
 
