@@ -11,6 +11,9 @@ const [TIMEOUT, PENDING, RETRY] = [45_000, 300, 50];
 /** Steps that act on something that an earlier step opened, and are therefore no features of their own. */
 const AUXILIARY = ["next", "release", "dispose", "lost", "sessionOf", "restoreQuorum"];
 
+/** Steps that make a call of the table in a special way. */
+const VARIANTS = { updates: "update", updateToNothing: "update", lockWithLateOptions: "lock" };
+
 /** The exit status with which the CLI refuses a feature. */
 const USAGE_STATUS = 2;
 
@@ -62,7 +65,7 @@ export class Interpreter {
   #uses({ method, options, source }) {
     if (!method || AUXILIARY.includes(method)) return [];
     if (method === "loseQuorum") return ["NoQuorum"];
-    if (method === "updates") return ["update"];
+    if (method in VARIANTS) return [VARIANTS[method]];
     const given = Object.keys(options).filter((option) => !option.startsWith("misspelt"));
     const entry = (option) => (this.#features.has(`${method}.${option}`) ? `${method}.${option}` : `.${option}`);
     const calls = [method, ...given.map(entry)];
@@ -89,11 +92,9 @@ export class Interpreter {
     const { expected, difference } = step.exceptions.find((one) => this.#differences.get(one.difference)) ?? step;
     for (const name of [difference, ...this.#uses(step)]) this.#checked.add(name);
     this.steps += 1;
-    const warnings = [];
     for (const deadline = performance.now() + TIMEOUT; ; await sleep(RETRY)) {
       const outcome = await within(expected.pending ? PENDING : TIMEOUT, this.#start(step, state));
-      warnings.push(...(outcome.warnings ?? []));
-      if (satisfies({ ...outcome, warnings }, expected, state.variables)) return true;
+      if (satisfies(outcome, expected, state.variables)) return true;
       if (!step.eventually || performance.now() > deadline) return this.#fail(step, expected.text, outcome);
     }
   }
@@ -104,7 +105,6 @@ export class Interpreter {
     const { code, status = USAGE_STATUS, isUnknownRoute } = outcome;
     const isRefusal = (["Unsupported", "InvalidArgument"].includes(code) && status === USAGE_STATUS) || isUnknownRoute;
     const named = lacking.filter((call) => {
-      if (this.#features.get(call) === "warns") return outcome.warnings?.some((warning) => mentions(warning, call));
       const [method, option] = call.split(".");
       return isRefusal && mentions(outcome.message, option ?? outcome.spelling ?? method);
     });

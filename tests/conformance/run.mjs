@@ -47,7 +47,12 @@ const work = async () => {
 await Promise.all(Array.from({ length: CONCURRENCY }, work));
 
 if (isAmongTabs) await Promise.all([clients.alice, clients.bob].map((tab) => tab({ method: "takeOneSeat" })));
-for (const scenario of scenarios.filter(isDisruptive)) await interpreter.play(scenario);
+for (const scenario of scenarios.filter(isDisruptive)) {
+  const earlier = interpreter.failures.length;
+  await interpreter.play(scenario);
+  // It may have stopped before it restored the quorum.
+  if (interpreter.failures.length > earlier) break;
+}
 if (!filter) interpreter.checkCoverage();
 
 const { failures, steps, refusals } = interpreter;

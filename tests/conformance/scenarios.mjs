@@ -30,8 +30,9 @@ function parseValue(text) {
 function parseExpectation(rest = " -> null") {
   const text = rest.slice(4);
   if (text === "pending") return { text, pending: true };
-  const [, code, names] = /^(?:!(\w+)|warning)(?: (\w+))?$/.exec(text) ?? [];
-  return code || names ? { text, code, names } : { text, value: parseValue(text) };
+  if (!text.startsWith("!")) return { text, value: parseValue(text) };
+  const [code, ...words] = text.slice(1).split(" ");
+  return { text, code, words };
 }
 
 function parseStep(line) {
@@ -101,11 +102,16 @@ export function mentions(message, name) {
   return letters(message).includes(letters(name));
 }
 
-/** An outcome is `{ value }`, `{ code, message }` or `{ pending }`, and may have `warnings`. */
-export function satisfies(outcome, { pending, code, names, value }, variables) {
+/** A message can quote a user's text, so control characters in it could forge log lines. */
+const isPrintable = (message = "") => /^\P{Cc}+$/u.test(message);
+
+/** An outcome is `{ value }`, `{ code, message }` or `{ pending }`. */
+export function satisfies(outcome, { pending, code, words, value }, variables) {
   if (pending || outcome.pending) return pending === outcome.pending;
-  if (code || outcome.code) return code === outcome.code && outcome.message && mentions(outcome.message, names ?? "");
-  if (names) return outcome.warnings?.some((warning) => mentions(warning, names));
+  if (code || outcome.code) {
+    const { message } = outcome;
+    return code === outcome.code && isPrintable(message) && words.every((word) => mentions(message, word));
+  }
   const bound = new Map(variables);
   if (!matches(value, outcome.value ?? null, bound)) return false;
   for (const entry of bound) variables.set(...entry);

@@ -22,7 +22,7 @@ function table(...header) {
 export function features(surface) {
   const entries = table("Feature", "Calls", ...COLUMNS).flatMap(([feature, calls, ...cells]) => {
     const support = cells[COLUMNS.indexOf(column(surface))];
-    assert(["yes", "no", "warns", "n/a"].includes(support), `surfaces.md: ${feature}: ${support}`);
+    assert(["yes", "no", "n/a"].includes(support), `surfaces.md: ${feature}: ${support}`);
     return calls.split(", ").map((call) => [call, support]);
   });
   return new Map(entries);

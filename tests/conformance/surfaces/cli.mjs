@@ -15,7 +15,7 @@ const COMMANDS = { createBucket: ["bucket", "create"], dropBucket: ["bucket", "d
 const DURATIONS = ["timeout", "expiresIn", "until", "ttl"];
 
 const kebab = (name) => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-const json = JSON.stringify;
+const json = (item) => item?.$bare ?? JSON.stringify(item);
 
 function flag(method, name, value) {
   if (value === false || name === "onQuorum" || value === "exclusive") return [];
@@ -71,8 +71,13 @@ class Steps {
     return isNegative === Boolean(error.code) ? { value } : { code: "WrongStatus", message: json([value, error]) };
   }
 
+  /** A single word is an argument, as users type it. Any other value is JSON on standard input. */
   #write(call, ...words) {
-    return this.run(call, [...words, "--", json(call.args[0]), "-"], undefined, json(call.args.at(-1)));
+    const [key, value] = [json(call.args[0]), call.args.at(-1)];
+    if (value?.$bare) return this.run(call, [...words, "--", key, value.$bare]);
+    const isWord = typeof value === "string" && /^[\w.@]{1,100}$/.test(value);
+    if (isWord) return this.run(call, [...words, "--text", "--", key, value]);
+    return this.run(call, [...words, "--", key, "-"], undefined, json(value));
   }
 
   #stream(call, words) {

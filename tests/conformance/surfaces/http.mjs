@@ -18,14 +18,15 @@ const DURATIONS = ["timeout", "expiresIn", "until", "ttl", "wait"];
 const LONG = 600_000;
 
 const snake = (name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-const keyPath = (route, key) => `${route}/${encodeURIComponent(JSON.stringify(key))}`;
+const json = (item) => item?.$bare ?? JSON.stringify(item);
+const keyPath = (route, key) => `${route}/${encodeURIComponent(json(key))}`;
 const absentAs = (value) => (outcome) => (outcome.code === "Absent" ? { value } : outcome);
-const pick = (select) => (outcome) => (outcome.code ? outcome : { ...outcome, value: select(outcome.value) });
+const pick = (select) => (outcome) => (outcome.code ? outcome : { value: select(outcome.value) });
 
 function parameter([name, value]) {
   if (value === undefined || name === "onQuorum" || value === "exclusive") return [];
   if (name === "mode") return [[value, true]];
-  const written = DURATIONS.includes(name) ? `${value}ms` : name === "boundTo" ? JSON.stringify(value) : value;
+  const written = DURATIONS.includes(name) ? `${value}ms` : name === "boundTo" ? json(value) : value;
   return [[name === "expiresIn" ? "until" : snake(name), written]];
 }
 
@@ -37,7 +38,7 @@ async function outcomeOf(response) {
   }
   const hasLost = response.req.hasHeader("if-match") && !(body.won ?? body.erased);
   if (hasLost ? status !== 412 : status >= 300) return { code: "WrongStatus", message: String(status) };
-  return { value: body, warnings: JSON.parse(`[${headers["paxoskv-warning"] ?? ""}]`) };
+  return { value: body };
 }
 
 class Steps {
@@ -51,12 +52,12 @@ class Steps {
   #open(method, route, { ifVersion, ...options } = {}, value) {
     const path = `/v1/${route}?${new URLSearchParams(Object.entries(options).flatMap(parameter))}`;
     const headers = {
-      ...(value !== undefined && { "content-type": "application/json" }),
+      ...(value !== undefined && !value?.$bare && { "content-type": "application/json" }),
       ...(ifVersion !== undefined && { "if-match": `"${ifVersion}"` }),
     };
     return new Promise((resolve, reject) => {
       const sent = request(`http://${this.#address}`, { method, path, headers, agent: false }, resolve);
-      sent.on("error", reject).end(JSON.stringify(value));
+      sent.on("error", reject).end(json(value));
     });
   }
 
@@ -89,7 +90,7 @@ class Steps {
     if (outcome.code) return ifAvailable && outcome.code === "Taken" ? { value: null } : outcome;
     const { session, token } = outcome.value;
     this.#opened.set(handle, { session, close: () => this.#ask("DELETE", route, { ...named, session, token }) });
-    return { ...outcome, value: token };
+    return { value: token };
   }
 
   async unknown({ method }) {

@@ -12,7 +12,9 @@ const SAMPLES = {
   bytes: () => Uint8Array.of(0, 255),
   date: () => new Date(86_400_000),
   function: () => () => {},
+  huge: () => "x".repeat(40_000_000),
   infinity: () => Infinity,
+  longInteger: () => 2n ** 60n + 1n,
   map: () => new Map([["a", 1]]),
   proxy: () => new Proxy({ list: new Proxy([1], {}) }, {}),
   set: () => new Set([1]),
@@ -34,7 +36,8 @@ function toData(value) {
   const type = Object.prototype.toString.call(value).slice(8, -1);
   if (["Map", "Set", "Uint8Array"].includes(type)) return { [type]: [...value] };
   if (["BigInt", "Date"].includes(type) || value === Infinity) return { [type]: String(value.valueOf()) };
-  return ["Array", "Object"].includes(type) ? mapValues(value, toData) : value;
+  if (type === "Array") return value.map((item) => (item === undefined ? { Undefined: true } : toData(item)));
+  return type === "Object" ? mapValues(value, toData) : value;
 }
 
 async function collect(items) {
@@ -88,6 +91,7 @@ export class Steps {
   close = ({ args }) => this.opened.get(args[0])?.close();
 
   update = ({ args, options }) => this.cluster.update(...args, (old = 0) => old + 1, options);
+  updateToNothing = ({ args, options }) => this.cluster.update(...args, () => {}, options);
   updates = async ({ args: [key, calls], options }) => {
     // Each write needs a new result of the function.
     let writes = 0;
@@ -111,6 +115,7 @@ export class Steps {
       const done = this.cluster.lock(...args, options, task);
       done.catch(refused);
     });
+  lockWithLateOptions = ({ args, options }) => this.cluster.lock(...args, () => {}, options);
   campaign = async ({ args: [name, value], options, handle }) =>
     this.#hold(handle, await this.cluster.election(name).campaign(value, options));
   register = async ({ args, options, handle }) => this.#hold(handle, await this.cluster.register(...args, options));
@@ -126,10 +131,6 @@ export class Steps {
     throw signal.reason;
   };
 }
-
-/** Everything that the package has warned about. It warns only once, so a later step cannot expect a repeat. */
-const warnings = [];
-console.warn = (...parts) => warnings.push(parts.join(" "));
 
 export async function javascript({ surface, cluster, addresses, grace }, client, bundled) {
   const path = `../../../web/pkg/${MODULES[surface]}`;
@@ -150,15 +151,15 @@ export async function javascript({ surface, cluster, addresses, grace }, client,
 /** The function that performs a call through `steps`, and describes its outcome. */
 export function performer(steps) {
   return async ({ method, ...data }) => {
-    const [call, earlier] = [fromData(data), warnings.length];
+    const call = fromData(data);
     if (steps.sessions.has(call.options?.session)) call.options.session = steps.sessions.get(call.options.session);
     try {
       const result = steps[method] ? steps[method](call) : steps.cluster[method](...call.args, call.options);
-      return { value: toData(await result), warnings: warnings.slice(earlier) };
+      return { value: toData(await result) };
     } catch (error) {
       const code = error.name === "PaxosError" ? error.code : error.name;
       const spelling = method === "callLeader" ? "call" : method;
-      return { code, message: error.message, spelling, warnings: warnings.slice(earlier) };
+      return { code, message: error.message, spelling };
     }
   };
 }
