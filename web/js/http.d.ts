@@ -73,7 +73,7 @@ export interface PutOptions extends KeyOptions {
   /** The bucket of `boundTo`. Defaults to the unnamed bucket. */
   boundToBucket?: string | undefined;
   /**
-   * The key is vacant at this moment, by this machine's clock: a `Date`, or milliseconds since 1970, which are at least
+   * The key is vacant at this moment, by the seats' clocks: a `Date`, or milliseconds since 1970, which are at least
    * 10¹². A write whose moment has passed rejects with `LeaseEnded`.
    */
   until?: Date | Milliseconds | undefined;
@@ -245,7 +245,7 @@ export interface Client extends Disposes {
   ): AsyncGenerator<Found<T> & { key: Key; owner?: string }, void>;
   /** The states of a key, now and as they change. Connects again when the connection breaks. */
   watch<T = unknown>(key: Key, options?: WatchOptions & { from?: number | undefined }): AsyncGenerator<State<T>, never>;
-  /** The states of all keys that begin with `prefix`. */
+  /** Waits for a quorum, then yields the states and changes of the keys that begin with `prefix`. */
   watchPrefix<T = unknown>(
     prefix?: string,
     options?: WatchOptions & Resets,

@@ -22,7 +22,7 @@ export interface InstanceOptions extends CallOptions {
    * With `memory`, `"localhost:0"` gives a private instance on a free port, for tests.
    */
   peers: string | readonly string[];
-  /** Authenticates and encrypts the links. Required for any address but loopback; use at least 16 random bytes. */
+  /** Authenticates and encrypts the links. Required for any address but loopback. A new cluster needs 16 bytes. */
   secret?: string | Uint8Array | undefined;
   /** Makes `host:port` in `peers` mean `wss://host:port`. It does not replace the `secret`. */
   tls?: TlsOptions | undefined;

@@ -470,7 +470,7 @@ export interface Cluster extends Disposes {
    * last.
    */
   watch<T = unknown>(key: Key, options?: WatchOptions): Iteration<State<T>>;
-  /** The states of all text keys that begin with `prefix`, or of all keys: what is there, then changes. */
+  /** Waits for a quorum, then yields the states and changes of the text keys with `prefix`, or of all keys. */
   watchPrefix<T = unknown>(prefix?: string, options?: PrefixOptions & QuorumOptions & Resets): Iteration<KeyState<T>>;
 
   /** Decides what a bucket is, before the first put into it does. Resolves to what it is, also where it was decided before. */

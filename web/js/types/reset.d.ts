@@ -1,8 +1,8 @@
 /** For `watchPrefix`. */
 export interface Resets {
   /**
-   * For a map that outlives a watch: clear it here. The whole state follows, and is no older than what earlier watches
-   * have reported. It is called once there is a quorum, and again if the watch follows its address to another cluster.
+   * For a map that outlives a watch: clear it here. The whole state follows. It is called once there is a quorum, and
+   * again if the watch follows its address to another cluster.
    */
   onReset?: (() => void) | undefined;
 }
