@@ -76,7 +76,7 @@ def is_expected(failure, case, response):
     given = parameters_of(request).keys()
     if isinstance(failure, ServerError) and status == 504:
         # A generated session has no owner, and a generated deadline can be near, so either may end during the write.
-        has_lease = case.operation.label == "PUT /v1/kv/{key}" and given & {"session", "until", "ttl"}
+        has_lease = case.operation.label == "PUT /v1/kv/{key}" and given & {"session", "until", "deadline", "ttl"}
         return has_lease and response.json()["code"] == "LeaseEnded"
     if not isinstance(failure, RejectedPositiveData):
         return False

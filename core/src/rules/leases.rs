@@ -116,6 +116,10 @@ super::group::group! { $ leases:
     ///
     /// Counterexample: a seat whose clock is an hour behind puts a key for 30 minutes, which the others expire at once.
     durations_count_from_quorum: DurationsCountFromQuorum,
+    /// A write reports a win only if the seats' clocks had not reached its deadline when it was chosen.
+    ///
+    /// Counterexample: a put waits through an outage, in which a rival's entry with the same deadline wins and expires.
+    wins_precede_deadlines: WinsPrecedeDeadlines,
     /// The failure detector leaves TTL sessions alone.
     ttl_sessions_are_not_suspected: TtlSessionsAreNotSuspected,
     /// Renewals of TTL sessions leave no receipts.

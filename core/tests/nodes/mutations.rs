@@ -2,7 +2,7 @@
 
 use paxoskv_core::{Rule, Rules};
 
-use crate::expiry::ttl;
+use crate::expiry::{deadlines, ttl};
 use crate::seats::restore;
 
 #[test]
@@ -30,6 +30,14 @@ fn renew_while_waiting() {
     assert!(
         Rules::without(Rule::RenewWhileWaiting)
             .fail(ttl::holders_and_waiters_are_renewed_and_survive_a_pause)
+    );
+}
+
+#[test]
+fn wins_precede_deadlines() {
+    assert!(
+        Rules::without(Rule::WinsPrecedeDeadlines)
+            .fail(deadlines::a_put_that_waits_through_an_outage_does_not_win_an_expired_key)
     );
 }
 

@@ -75,7 +75,7 @@ impl Problem {
 
     /// Converts the error of the check that precedes a put or a set.
     pub(super) fn of_leases(error: Error) -> Self {
-        let why = "nothing was written, because the session has ended, the bound_to key is vacant or until is 0: \
+        let why = "nothing was written, because the session has ended, the bound_to key is vacant or the deadline has passed: \
                    open a new session, put that key first, or allow more time";
         match error {
             Error::LeaseEnded => Self::new(StatusCode::CONFLICT, error.code(), why),

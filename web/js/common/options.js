@@ -14,7 +14,7 @@ export const SEATS = 31;
 const MAX_COUNT = 2 ** 32 - 1;
 
 /** A lower `until` is a duration, or a moment in seconds: this is one in 2001. */
-const EARLIEST = 1e12;
+export const EARLIEST = 1e12;
 
 const isText = (value) => typeof value === "string" && !isBroken(value);
 const isWithin = (least, most) => (value) => Number.isInteger(value) && value >= least && value <= most;

@@ -2,6 +2,7 @@
 
 import { Guess } from "../common/guess.js";
 import { named } from "../common/names.js";
+import { EARLIEST } from "../common/options.js";
 import { sleep } from "../common/sleep.js";
 import { KEEPALIVE, keepingTurn } from "../common/slow_update.js";
 import { MIXED_TTL, mixesTtl, mustReturn, queuesOf, updateInTurn } from "../common/update.js";
@@ -91,17 +92,6 @@ export async function get(nodes, key, options) {
   return found;
 }
 
-/**
- * Nodes take only a duration, so the time that remains is computed for each attempt.
- *
- * @param {Options} options
- */
-function lifetimeOf({ until = Infinity, expiresIn = Infinity }) {
-  const left = until - Date.now();
-  if (left <= 0) throw new HttpError({ code: "LeaseEnded", detail: "its deadline has passed, so it was not written" });
-  return Math.min(left, expiresIn);
-}
-
 /** @param {Options} options */
 const sliding = ({ ttl, changeTtl }) => ({ ttl: time(ttl), change_ttl: changeTtl });
 
@@ -126,17 +116,14 @@ async function leases(nodes, { session, boundTo, boundToBucket }) {
  * @param {{ set?: boolean }} mode
  */
 export async function put(nodes, key, value, options, { set } = {}) {
-  const { bucket, erasable, mutable, until = Infinity } = options;
+  const { bucket, erasable, mutable, until = Infinity, expiresIn = Infinity } = options;
   if (set && (mutable === false || erasable === false)) throw invalid("set always writes a mutable, erasable key");
   const request = { method: "PUT", ...targetOf(nodes, key, true), body: nodes.codec.value(value) };
-  const parameters = { bucket, erasable, mutable, set, ...sliding(options), ...(await leases(nodes, options)) };
-  const chosen = await call(nodes, { ...request, parameters, lifetime: () => lifetimeOf(options) }, options);
-  // A node counts the duration from when it has a quorum, which can be after the deadline.
-  if (chosen?.won && Date.now() >= until) {
-    const detail = `${request.what}: its deadline passed during the write, so the value may have been visible`;
-    throw new HttpError({ code: "LeaseEnded", detail }, undefined, true);
-  }
-  return chosen;
+  // A node takes an earlier moment, which only a `Date` can be, for a mistake.
+  const deadline = until < Infinity && Math.max(Math.floor(until), EARLIEST);
+  const expiry = { ...sliding(options), deadline, until: expiresIn < Infinity && time(expiresIn) };
+  const parameters = { bucket, erasable, mutable, set, ...expiry, ...(await leases(nodes, options)) };
+  return call(nodes, { ...request, parameters }, options);
 }
 
 /**

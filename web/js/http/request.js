@@ -13,8 +13,6 @@ import { warn } from "../common/warn.js";
  * @property {AbortSignal} [signal]
  * @property {number} [limit] The time for all attempts, in milliseconds.
  * @property {string} [probe] A path to read first, unless the node is known to be reachable.
- * @property {() => number} [lifetime] Returns how long the entry is to last from now on, in milliseconds. It
- *   throws if that time is over.
  * @property {() => Record<string, string>} [identify] Returns the headers for the next attempt of a conditional write.
  * @property {(response: Response) => Promise<Response>} [unwrap] Reads the actual response from a stream.
  * @property {(response: Response) => unknown} [read] Makes the result from a success, instead of parsing its body.
@@ -76,13 +74,14 @@ export function checked(check) {
 }
 
 /**
- * Adds the key or lock to an error for which no node has answered. A node's own errors name it already.
+ * Adds the key or lock to an error, unless a node has named it already.
  *
  * @type {(error: HttpError, what: string | undefined) => HttpError}
  */
 export function about(error, what) {
   const { code, message, status, outcomeUnknown } = error;
-  if (!what || status !== undefined || error.constructor !== HttpError) return error;
+  if (!what || error.constructor !== HttpError) return error;
+  if (status !== undefined && message.includes(what.replace(/^[a-z ]+ /, ""))) return error;
   return new HttpError({ code, detail: `${what}: ${message}` }, status, outcomeUnknown);
 }
 
@@ -162,10 +161,8 @@ function unreachable(address, { cause, code, message }, isWrite) {
  * @returns {Promise<any>}
  */
 export async function attempt(address, request, { check, parse, read }) {
-  const { method, body, signal, lifetime, unwrap } = request;
-  let { path, headers } = request;
-  const until = lifetime?.() ?? Infinity;
-  if (until < Infinity) path += `${path.includes("?") ? "&" : "?"}until=${time(until)}`;
+  const { method, path, body, signal, unwrap } = request;
+  let { headers } = request;
   const isWrite = method !== "GET";
   if (body !== undefined) headers = { "content-type": "application/json", ...headers };
   // Chromium's cache holds a read back while another for the same URL is pending. Some servers refuse this option.

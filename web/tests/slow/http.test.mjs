@@ -67,11 +67,4 @@ describe("paxoskv/http", { concurrency: true, timeout: 120_000 }, () => {
     assert.equal(await client.lock("l", { ifAvailable: true, timeout: 600_000 }, (held) => held), null);
     assert.deepEqual(sent, [true]);
   });
-
-  test("shortens the lifetime for a Date when it retries", async (t) => {
-    const sent = [];
-    const client = await clientOf(t, (url) => (sent.push(Number(/until=(\d+)/.exec(url)[1])) < 2 ? NO_QUORUM : FOUND));
-    await client.put("k", 1, { until: new Date(Date.now() + 600_000), timeout: 90_000 });
-    assert(sent[1] < sent[0] && sent[0] <= 600_000, String(sent));
-  });
 });

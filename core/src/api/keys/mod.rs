@@ -1,6 +1,7 @@
 //! Reads and writes of keys.
 
 pub(super) mod combine;
+mod deadline;
 pub(super) mod erase;
 pub(super) mod erase_prefix;
 pub(super) mod expiry;

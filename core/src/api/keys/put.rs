@@ -6,8 +6,10 @@ use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use futures::TryFutureExt;
 use futures::future::{Either, select};
 
+use super::deadline::{EntryDeadline, Reading};
 use super::sliding::Sliding;
 use super::sliding::write::SlidingWrite;
 use super::write::{overwrite, put, set_from};
@@ -154,6 +156,9 @@ impl Put {
     ///
     /// By those clocks, expiry can be late but never early. If the local clock may be wrong, use
     /// [`expires_in`](Self::expires_in).
+    ///
+    /// A put never wins after its deadline. It fails with [`Error::LeaseEnded`] instead, and if the deadline has passed
+    /// while it waited, readers may have seen its value.
     pub fn until(mut self, moment: SystemTime) -> Self {
         let since = moment.duration_since(UNIX_EPOCH).unwrap_or_default();
         self.name_request();
@@ -174,8 +179,8 @@ impl Put {
     /// Gives the key of a [`set`](crate::Cluster::set) a sliding expiry, from 1 second to 24 hours.
     ///
     /// Unless it is erased, the key lasts at least `ttl` from when the call started. Each set with the same TTL, at
-    /// any node, restarts that time without vacating the key. Writes without a TTL change only the value. Backups omit
-    /// the key. A [mutable](Self::mutable) put creates such a key too, but leaves an existing one alone.
+    /// any node, restarts that time without vacating the key. Writes without a TTL change only the value. A
+    /// [mutable](Self::mutable) put creates such a key too, but leaves an existing one alone.
     ///
     /// It is an [`Error::InvalidArgument`] to use this with a write-once put or another lease, or to set a key that has
     /// another TTL or none.
@@ -221,7 +226,7 @@ impl Put {
         self
     }
 
-    /// Fails, without any effect, if a parent is vacant or a session has ended. After a later
+    /// Fails, without any effect, if a parent is vacant, a session has ended or a deadline has passed. After a later
     /// [`Error::LeaseEnded`], the value may have been visible. For the HTTP API and the CLI, which report the two
     /// apart.
     #[doc(hidden)]
@@ -236,6 +241,12 @@ impl Put {
             if has_ended {
                 return Err(Error::LeaseEnded);
             }
+        }
+        if self.lasts == Some(Duration::ZERO) {
+            return Err(Error::LeaseEnded);
+        }
+        if let Some(deadline) = self.deadlines.iter().min() {
+            EntryDeadline(*deadline).check(&call).await?;
         }
         self.unchecked.clear();
         self.leases.extend(leases_of_parents(&call, take(&mut self.parents)).await?);
@@ -284,17 +295,25 @@ impl Put {
             self.leases.push(Lease::own_latch(request));
         }
         self.leases.extend(leases_of_parents(&call, self.parents).await?);
-        if let Some(time) = self.lasts {
-            self.deadlines.push(call.clock().await?.saturating_add(millis(time)));
-        }
+        let reading = if self.lasts.is_some() { Some(Reading::take(&call).await?) } else { None };
+        self.deadlines
+            .extend(reading.zip(self.lasts).map(|(now, time)| now.unix_ms.saturating_add(millis(time))));
         for unix_ms in self.deadlines {
             self.leases.push(Lease::Deadline { nonce: request.0, unix_ms });
         }
         let entry = Entry { value, leases: each_once(self.leases), request };
-        match self.mode {
-            Mode::WriteOnce => put(&call, id, entry.with_stamp(None), self.turn, is_unique).await,
-            Mode::Mutable => put(&call, id, entry.into_mutable(), self.turn, is_unique).await,
-            Mode::Overwriting => Box::pin(overwrite(&call, id, entry.into_mutable(), is_unique)).await,
+        // The library's own puts, such as a barrier's, do not depend on who wins.
+        let deadline = EntryDeadline::among(&entry.leases).filter(|_| !bucket.is_system());
+        let write = pin!(async {
+            match self.mode {
+                Mode::WriteOnce => put(&call, id, entry.with_stamp(None), self.turn, is_unique).await,
+                Mode::Mutable => put(&call, id, entry.into_mutable(), self.turn, is_unique).await,
+                Mode::Overwriting => Box::pin(overwrite(&call, id, entry.into_mutable(), is_unique)).await,
+            }
+        });
+        match deadline {
+            Some(deadline) => Box::pin(deadline.guard(&call, reading, write)).await,
+            None => write.await,
         }
     }
 }
@@ -322,6 +341,7 @@ impl IntoFuture for Put {
     type Output = Result<Chosen, Error>;
     type IntoFuture = BoxFuture<Chosen>;
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.run())
+        let naming = self.target.naming();
+        Box::pin(self.run().map_err(naming))
     }
 }

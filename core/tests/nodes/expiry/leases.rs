@@ -54,6 +54,8 @@ async fn how_long_a_key_lasts_is_counted_by_the_clocks_of_the_seats() {
         .dial(["seat 1".to_owned()])
         .build();
     let observer = harness.spawn(built);
+    let passed = observer.put("late", "mine").until(now() - Duration::from_secs(60)).await;
+    assert_eq!(passed.unwrap_err().code(), "LeaseEnded");
     // By its own clock half an hour from now is over.
     let put = observer.put("long", "mine").expires_in(Duration::from_secs(1800)).await.unwrap();
     let seats_now = now().duration_since(SystemTime::UNIX_EPOCH).unwrap().as_millis();
@@ -143,10 +145,6 @@ async fn a_deadline_passes() {
     assert_eq!(value(states.next().await), (0, Some("short".into())));
     assert_eq!(value(states.next().await), (1, None));
     assert!(now() >= soon);
-    let past = now() - Duration::from_secs(60);
-    one.put("other", "late").until(past).await.ok();
-    let mut states = two.watch("other").from(Generation(1));
-    assert_eq!(value(states.next().await), (1, None));
 }
 
 #[test]

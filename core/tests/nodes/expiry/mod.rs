@@ -1,5 +1,6 @@
 //! Leases, sessions and keys with a TTL.
 
+pub(crate) mod deadlines;
 mod leases;
 mod registrations;
 mod restarts;

@@ -243,7 +243,7 @@ fn a_failed_request_says_whether_its_session_may_hold_the_lock() {
     let session = world.run(nodes[2].open_session().ttl(TTL)).unwrap();
     let _held = world.run(nodes[3].lock("a")).unwrap();
     let lock = |name| nodes[2].lock(name).bound_to(&session).timeout(SECOND);
-    assert_eq!(world.run(lock("a")).unwrap_err(), Error::Timeout { effect: Effect::None });
+    assert!(matches!(world.run(lock("a")), Err(Error::Timeout { effect: Effect::None, .. })));
     let waiting = world.begin(lock("a"));
     nodes[..2].iter().for_each(|seat| leave(&mut world, seat));
     world.pass(3 * SECOND);

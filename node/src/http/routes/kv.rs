@@ -1,5 +1,7 @@
 //! `/v1/kv/{key}` and `/v1/keys`.
 
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
 use axum::extract::{Path, Request, State};
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Json, Response};
@@ -28,6 +30,8 @@ const PAGE: usize = 1_000;
 pub(super) struct PutQuery {
     bucket: String,
     until: Option<Time>,
+    /// In milliseconds since the Unix epoch.
+    deadline: Option<u64>,
     ttl: Option<Time>,
     change_ttl: Flag,
     erasable: Option<Flag>,
@@ -43,13 +47,18 @@ pub(super) struct PutQuery {
 impl PutQuery {
     /// Refuses the parameters that a conditional overwrite cannot honour.
     fn check_swap(&self, has_if_match: bool) -> Result<(), Problem> {
-        let has_leases = self.until.is_some() || self.session.is_some() || self.bound_to.is_some();
+        let has_leases = self.until.is_some()
+            || self.deadline.is_some()
+            || self.session.is_some()
+            || self.bound_to.is_some();
         let what = match has_if_match {
             true if has_leases || self.set.0 => "If-Match cannot be combined with set,",
             false if has_leases => "set with versions in If-None-Match cannot be combined with",
             _ => return Ok(()),
         };
-        Err(Problem::invalid(format!("a swap changes only the value: {what} until, session or bound_to")))
+        Err(Problem::invalid(format!(
+            "a swap changes only the value: {what} until, deadline, session or bound_to"
+        )))
     }
 
     /// Refuses the parameters that would have no effect.
@@ -77,6 +86,14 @@ pub(super) async fn put(
     request: Request,
 ) -> Result<Response, Problem> {
     write(&served, &rights, &name, request).await.map_err(|problem| problem.of_key(&name))
+}
+
+fn moment(unix_ms: u64) -> Result<SystemTime, Problem> {
+    // A smaller number is a duration, or is in seconds.
+    let moment = UNIX_EPOCH.checked_add(Duration::from_millis(unix_ms)).filter(|_| unix_ms >= 10_u64.pow(12));
+    moment.ok_or_else(|| {
+        Problem::invalid("deadline must be in milliseconds since 1970: for a duration, use until")
+    })
 }
 
 async fn write(served: &Shared, rights: &Rights, name: &str, request: Request) -> Result<Response, Problem> {
@@ -113,6 +130,9 @@ async fn write(served: &Shared, rights: &Rights, name: &str, request: Request) -
     }
     if let Some(Time(until)) = query.until {
         put = put.expires_in(until);
+    }
+    if let Some(deadline) = query.deadline {
+        put = put.until(moment(deadline)?);
     }
     if let Some(session) = query.session {
         put = put.bound_to_peer(session.parse::<SessionId>()?);

@@ -1,10 +1,9 @@
 // Options, keys and values: each takes effect, or is refused by name.
 
 import assert from "node:assert/strict";
-import { createServer } from "node:http";
 import { runInNewContext } from "node:vm";
 
-import { LONG, connect, hangUp, listen, next, proxy, tokenOf, until, urls, warnings } from "./setup.mjs";
+import { LONG, connect, hangUp, next, proxy, tokenOf, until, urls, warnings } from "./setup.mjs";
 
 const [client, other] = urls.map((url) => connect(url));
 const refusal = (options) => ({
@@ -38,24 +37,25 @@ async function leases() {
 }
 
 async function deadlines() {
-  const tooLate = (outcomeUnknown) => ({ code: "LeaseEnded", message: /the key "late"/, outcomeUnknown });
-  for (const until of [new Date(0), Date.now() - 1]) {
+  const tooLate = (outcomeUnknown) => ({ code: "LeaseEnded", message: /key "late"/, outcomeUnknown });
+  for (const until of [new Date(0), Date.now() - 1000]) {
     for (const method of ["put", "set", "update"]) {
       await assert.rejects(client[method]("late", method === "update" ? () => 1 : 1, { until }), tooLate(false));
     }
   }
   assert.equal(await client.get("late"), undefined);
 
-  const noQuorum = createServer((_, response) =>
-    response.writeHead(503, { connection: "close" }).end('{"status":503,"code":"NoQuorum"}'),
-  );
-  const retried = connect(await listen(noQuorum)).put("late", 1, { until: Date.now() + 300, timeout: LONG });
-  await assert.rejects(retried, tooLate(false));
-
-  // The put wins, and the clock passes the deadline before the response arrives.
-  const [{ now }, deadline] = [Date, Date.now() + LONG];
-  const slow = connect(await proxy("PUT", () => (Date.now = () => deadline)));
-  await assert.rejects(slow.put("late", 1, { until: deadline }).finally(() => (Date.now = now)), tooLate(true));
+  // The seats' clocks decide, and not the client's.
+  const { now } = Date;
+  const [past, future] = [now() - 1000, now() + LONG];
+  try {
+    Date.now = () => now() - 2 * LONG;
+    await assert.rejects(client.put("late", 1, { until: past }), tooLate(false));
+    Date.now = () => now() + 2 * LONG;
+    assert.equal((await client.put("late", 1, { until: future })).won, true);
+  } finally {
+    Date.now = now;
+  }
 }
 
 async function unknownOptions() {

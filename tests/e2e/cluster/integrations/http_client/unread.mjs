@@ -63,7 +63,7 @@ async function besideReader(scenario) {
 
 const memory = () =>
   besideReader(async (open, watchers) => {
-    const [pass, connections] = [issue("--read-only"), []];
+    const [pass, connections] = [issue("--read-only", "--for", "1h"), []];
     while (connections.length < 96) connections.push(await open(pass));
     // 512 MiB, and the event that exceeds them.
     await until(async () => (await watchers()) <= 90);
