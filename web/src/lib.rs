@@ -57,7 +57,6 @@ mod instance;
 #[cfg(all(target_family = "wasm", feature = "library"))]
 mod library;
 #[cfg(all(target_family = "wasm", not(feature = "library")))]
-mod listing;
 #[cfg(all(target_family = "wasm", feature = "ws", not(feature = "library")))]
 mod native;
 #[cfg(all(target_family = "wasm", not(feature = "library")))]

@@ -39,7 +39,7 @@ async fn run(shared: Weak<Shared>, epoch: Epoch) {
         pause.await.ok();
         let Some(shared) = shared.upgrade() else { return };
         let due = Deadline::after(shared.published.now(), MAX_PASS);
-        let call = Call { cluster: Cluster { shared, warn: None, user: User::Library }, due };
+        let call = Call { cluster: Cluster { shared, user: User::Library }, due };
         let Ok(status) = call.cluster.status().await else { return };
         let is_seated = status.seats.iter().any(|seat| seat.state == SeatState::Own);
         let is_lowest =
@@ -80,7 +80,7 @@ async fn pass(call: &Call, erases: bool) -> Result<usize, Error> {
         return Ok(count);
     }
     // A request is in the line before it gets its ticket. So either this finds it, or its ticket fails the erase.
-    let (mut current, mut busy) = (keys().consistent(), Set::new());
+    let (mut current, mut busy) = (keys(), Set::new());
     while let Some(Listed { key, .. }) = current.try_next().await? {
         if let Some(name) = key.line_name().filter(|_| rules.counters_outlast_their_lines()) {
             busy.insert(id_of(&Key::new(name)?));

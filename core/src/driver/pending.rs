@@ -11,7 +11,7 @@ use super::command::Deadline;
 use crate::replica::{Timer, Timers};
 use crate::sorted::Table;
 use crate::types::{CallId, Error, SessionId};
-use crate::wire::{Cursor, Op, Outcome};
+use crate::wire::{Op, Outcome};
 
 /// The channel for a call's reply.
 pub(super) enum Reply {
@@ -57,7 +57,7 @@ impl Awaits {
             | Op::Names { .. }
             | Op::Clock {}
             | Op::Status {} => Self::QUORUM,
-            Op::Changes { after: Some(cursor), .. } if *cursor == Cursor::UNKNOWN => Self::QUORUM,
+            _ if op.starts_prefix_watch() => Self::QUORUM,
             _ => Self::EVENT,
         }
     }

@@ -187,7 +187,7 @@ pub enum Op {
         after: Option<Key>,
         /// The process that sent the previous page of this listing, and so need not sync again.
         synced: Option<Incarnation>,
-        /// Whether a seat without a quorum waits for one. Otherwise it soon fails, as if it had timed out.
+        /// Whether a seat of 0.1.2 waits for a quorum. Later ones always do.
         waits: bool,
     },
     /// Lists the keys from `first` to `last`, with the outcome of [`Keys`](Self::Keys) or [`List`](Self::List).
@@ -298,6 +298,11 @@ wire_enum!(Op, "an operation" {
 } read_by Op::restore);
 
 impl Op {
+    /// Whether this requests the first page of a prefix watch, which a seat sends as soon as it has synced.
+    pub(crate) fn starts_prefix_watch(&self) -> bool {
+        matches!(self, Self::Changes { after: Some(Cursor::UNKNOWN), .. })
+    }
+
     /// Recognises the operations that travel in the form of another.
     fn restore(self) -> Self {
         match &self {

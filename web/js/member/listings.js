@@ -1,6 +1,5 @@
 // Listings of keys and locks.
 
-import { invalid } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
 import { readCall } from "./call_options.js";
 import { Iteration, retryOverloaded } from "./calls.js";
@@ -18,9 +17,7 @@ import { Iteration, retryOverloaded } from "./calls.js";
  * @returns {ListOptions & { bucket: string, details?: boolean }}
  */
 export function readListOptions(tab, method, options, names) {
-  const checked = readCall(tab, method, options, `consistent local ${names}`);
-  if (checked.consistent && checked.local) throw invalid(`${method}: consistent cannot be used with local`);
-  return checked;
+  return readCall(tab, method, options, `consistent local ${names}`);
 }
 
 /**
@@ -28,13 +25,12 @@ export function readListOptions(tab, method, options, names) {
  *
  * @param {Tab} tab
  * @param {ListOptions} options
- * @param {(core: Tab["node"]["core"], left: number, freshness: object) => any} begin
+ * @param {(core: Tab["node"]["core"], left: number, local: boolean) => any} begin
  * @param {(item: any) => unknown} [show] Converts each item.
- * @returns {Iteration & { stale: boolean }}
+ * @returns {Iteration}
  */
-export function listing(tab, { timeout, signal, consistent = false, local = false }, begin, show) {
-  const freshness = { consistent, local, markStale: () => void (result.stale = true) };
-  const open = (/** @type {number} */ left) => tab.iterate((core) => begin(core, left, freshness), signal, show);
+export function listing(tab, { timeout, signal, local = false }, begin, show) {
+  const open = (/** @type {number} */ left) => tab.iterate((core) => begin(core, left, local), signal, show);
   let [items, hasStarted] = [open(timeout), false];
   const start = (/** @type {number} */ left) => {
     if (hasStarted) items = open(left);
@@ -45,8 +41,5 @@ export function listing(tab, { timeout, signal, consistent = false, local = fals
     const next = hasStarted ? items.next() : retryOverloaded(tab, { timeout, signal: anySignal(signal, ended) }, start);
     return (await next).value;
   };
-  const all = timeout === Infinity ? items : new Iteration(take, signal, () => void items.return(undefined));
-  /** @type {Iteration & { stale: boolean }} */
-  const result = Object.assign(all, { stale: false });
-  return result;
+  return timeout === Infinity ? items : new Iteration(take, signal, () => void items.return(undefined));
 }

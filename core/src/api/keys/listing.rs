@@ -10,7 +10,6 @@ use crate::api::call::{
 };
 use crate::api::found::Found;
 use crate::api::watch::key::Items;
-use crate::driver::Deadline;
 use crate::types::{Bucket, Error, Incarnation, Key, LockStatus};
 use crate::wire::{self, Op, Outcome};
 
@@ -43,7 +42,8 @@ pub struct Keys {
     bucket: Result<Bucket, Error>,
     prefix: String,
     after: Option<Key>,
-    mode: Result<Mode, Error>,
+    /// `None` unless the caller has named one.
+    consistency: Result<Option<Consistency>, Error>,
     pages: Option<Items<Page>>,
     /// The rest of the latest page.
     page: Page,
@@ -53,22 +53,11 @@ pub struct Keys {
 /// Turns a recipe's keys into the items that it lists. While more keys follow, it may leave some for the next page.
 type Meaning = fn(keys: &mut Vec<Listed>, has_more: bool) -> Vec<Listed>;
 
-/// How a listing uses the quorum.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Mode {
-    /// The default. Without a quorum it turns into `Stale`.
-    PreferQuorum,
-    Stale,
-    Consistent,
-    Local,
-}
-
 #[derive(Default)]
 struct Page {
     items: std::vec::IntoIter<wire::Listed>,
     /// What a [`Meaning`] has made of the items, which are then empty.
     explained: std::vec::IntoIter<Listed>,
-    is_stale: bool,
 }
 
 impl Keys {
@@ -78,7 +67,7 @@ impl Keys {
             bucket: Ok(Bucket::default()),
             prefix: prefix.to_owned(),
             after: None,
-            mode: Ok(Mode::PreferQuorum),
+            consistency: Ok(None),
             pages: None,
             page: Page::default(),
             meaning: None,
@@ -96,32 +85,24 @@ impl Keys {
         self
     }
 
-    /// Waits for a quorum or times out, as a get does, instead of returning a [stale](Self::is_stale) listing.
+    /// Names the default, which is to wait for a quorum or time out, as a get does.
     pub fn consistent(self) -> Self {
-        self.with_mode(Mode::Consistent)
+        self.with(Consistency::Quorum)
     }
 
     /// Lists what one seat has learned, without consulting a quorum. Recent writes may be missing.
     ///
     /// The listing fails if it is also [`consistent`](Self::consistent).
     pub fn local(self) -> Self {
-        self.with_mode(Mode::Local)
+        self.with(Consistency::Local)
     }
 
-    fn with_mode(mut self, mode: Mode) -> Self {
-        self.mode = match self.mode {
-            Ok(before) if before == Mode::PreferQuorum || before == mode => Ok(mode),
+    fn with(mut self, consistency: Consistency) -> Self {
+        self.consistency = match self.consistency {
+            Ok(before) if before.is_none_or(|before| before == consistency) => Ok(Some(consistency)),
             _ => Err(Error::invalid("a listing cannot be both consistent and local: choose one")),
         };
         self
-    }
-
-    /// Whether the listing has found no quorum, and so has fallen back to what one seat has learned.
-    ///
-    /// That can happen on any page, so check this once the stream has ended. It is always false for a
-    /// [`consistent`](Self::consistent) or [`local`](Self::local) listing.
-    pub fn is_stale(&self) -> bool {
-        self.page.is_stale
     }
 
     pub(crate) fn meaning(mut self, meaning: Meaning) -> Self {
@@ -135,7 +116,7 @@ impl Keys {
                 call: self.caller.clone().begin(),
                 bucket,
                 prefix: self.prefix.clone(),
-                mode: self.mode.clone()?,
+                consistency: self.consistency.clone()?.unwrap_or(Consistency::Quorum),
                 after: self.after.clone(),
                 synced: None,
                 more: true,
@@ -174,7 +155,7 @@ struct Listing {
     call: Call,
     bucket: Bucket,
     prefix: String,
-    mode: Mode,
+    consistency: Consistency,
     after: Option<Key>,
     /// The process that has synced for the previous page.
     synced: Option<Incarnation>,
@@ -186,13 +167,7 @@ struct Listing {
 
 impl Listing {
     async fn next_page(&mut self) -> Result<Page, Error> {
-        let mut outcome = self.request().await;
-        if self.mode == Mode::PreferQuorum && outcome.as_ref().is_err_and(lacks_quorum) {
-            let warning = "the listing may be stale, because no quorum answered: use the option `consistent` to wait for one";
-            self.mode = Mode::Stale;
-            outcome = self.request().await.inspect(|_| self.call.cluster.warn(warning));
-        }
-        let (mut items, more, synced) = match outcome? {
+        let (mut items, more, synced) = match self.request().await? {
             Outcome::List { items, more, synced } => (items, more, Some(synced)),
             Outcome::Keys { items, more } => (items, more, None),
             other => return Err(unexpected(&other)),
@@ -204,24 +179,14 @@ impl Listing {
             self.unexplained.extend(items.drain(..).map(Listed::from_wire));
             explained = meaning(&mut self.unexplained, self.more);
         }
-        Ok(Page {
-            items: items.into_iter(),
-            explained: explained.into_iter(),
-            is_stale: self.mode == Mode::Stale,
-        })
+        Ok(Page { items: items.into_iter(), explained: explained.into_iter() })
     }
 
     fn request(&self) -> BoxFuture<Outcome> {
         let (bucket, prefix, after) = (self.bucket.clone(), self.prefix.clone(), self.after.clone());
-        let mut call = self.call.clone();
-        if let (Mode::PreferQuorum, Some(due)) = (self.mode, call.due.at()) {
-            // A seat takes a while to notice that it is cut off, and the fallback needs time too.
-            let now = call.cluster.now();
-            call.due = Deadline::after(now, due.saturating_sub(now) / 4 * 3);
-        }
-        call.run_boxed(match self.mode {
-            Mode::Local | Mode::Stale => Op::Keys { bucket, prefix, after },
-            mode => Op::List { bucket, prefix, after, synced: self.synced, waits: mode == Mode::Consistent },
+        self.call.clone().run_boxed(match self.consistency {
+            Consistency::Local => Op::Keys { bucket, prefix, after },
+            Consistency::Quorum => Op::List { bucket, prefix, after, synced: self.synced, waits: true },
         })
     }
 }
@@ -248,9 +213,4 @@ impl Call {
             other => Err(unexpected(&other)),
         }
     }
-}
-
-/// Whether a listing falls back to one seat after this error.
-fn lacks_quorum(error: &Error) -> bool {
-    matches!(error, Error::NoQuorum { .. } | Error::Timeout { .. } | Error::Refused { .. })
 }

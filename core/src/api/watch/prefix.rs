@@ -60,9 +60,9 @@ impl WatchPrefix {
 
     /// Takes over from an earlier watch, such as one of another node or process, whose results the caller has kept.
     ///
-    /// The stream waits for a quorum. It then yields [`Reset`](PrefixEvent::Reset), the whole state,
-    /// [`Listed`](PrefixEvent::Listed), and changes. No state is older than one that any watch or read of this cluster
-    /// had returned when the stream was first polled. Waiting for an item is cancel-safe.
+    /// The stream yields [`Reset`](PrefixEvent::Reset), the whole state, [`Listed`](PrefixEvent::Listed), and changes.
+    /// No state is older than one that any watch or read of this cluster had returned when the stream was first polled.
+    /// Waiting for an item is cancel-safe.
     ///
     /// ```no_run
     /// # use std::collections::HashMap;
@@ -85,10 +85,10 @@ impl WatchPrefix {
     /// # }
     /// ```
     pub fn resume(self) -> impl Stream<Item = Result<PrefixEvent, Error>> + Send + Unpin + 'static {
-        self.begin(Some(Cursor::UNKNOWN))
+        self.begin(true)
     }
 
-    fn begin(&self, after: Option<Cursor>) -> Items<PrefixEvent> {
+    fn begin(&self, is_resetting: bool) -> Items<PrefixEvent> {
         let bucket = match self.bucket.clone() {
             Ok(bucket) => bucket,
             Err(error) => return Box::pin(stream::iter([Err(error)])),
@@ -98,14 +98,14 @@ impl WatchPrefix {
             bucket,
             prefix: self.prefix.clone(),
             with_vacant: self.with_vacant,
-            after,
+            after: Cursor::UNKNOWN,
             page: Vec::new().into_iter(),
             more: true,
             known: BTreeMap::new(),
             forget_at: FORGET_AFTER,
             list: 0,
             is_listing: false,
-            is_resetting: after.is_some(),
+            is_resetting,
             unsure: Vec::new(),
         };
         Box::pin(stream::try_unfold(following, |mut following| async move {
@@ -119,7 +119,7 @@ impl Stream for WatchPrefix {
     type Item = Result<(Key, State), Error>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        let events = self.events.take().unwrap_or_else(|| self.begin(None));
+        let events = self.events.take().unwrap_or_else(|| self.begin(false));
         Poll::Ready(match ready!(self.events.insert(events).poll_next_unpin(cx)?) {
             Some(PrefixEvent::State(key, state)) => Some(Ok((key, state))),
             // Only a resumed watch has other events.
@@ -134,7 +134,8 @@ struct Following {
     bucket: Bucket,
     prefix: String,
     with_vacant: bool,
-    after: Option<Cursor>,
+    /// At first it is unknown to every seat, which therefore syncs with a quorum before it lists.
+    after: Cursor,
     page: std::vec::IntoIter<Change>,
     more: bool,
     /// All keys with values, and some vacant ones. Filters out duplicate and stale states.
@@ -194,7 +195,7 @@ impl Following {
             } else if !self.more && take(&mut self.is_resetting) {
                 Some(PrefixEvent::Listed { exact: true })
             } else {
-                let (bucket, prefix, after) = (self.bucket.clone(), self.prefix.clone(), self.after);
+                let (bucket, prefix, after) = (self.bucket.clone(), self.prefix.clone(), Some(self.after));
                 match self.call.run(Op::Changes { bucket, prefix, after }).await? {
                     Outcome::Changes { cursor, items, more } => self.apply_page(cursor, items, more)?,
                     other => return Err(unexpected(&other)),
@@ -227,10 +228,9 @@ impl Following {
             self.known.retain(|_, known| known.version.valued || known.missed == self.list);
             self.forget_at = 2 * self.known.len() + FORGET_AFTER;
         }
-        let is_continued =
-            self.after.map(|after| after.incarnation == cursor.incarnation && after.number <= cursor.number);
-        (self.page, self.more, self.after) = (items.into_iter(), more, Some(cursor));
-        if is_continued == Some(true) {
+        let is_continued = self.after.incarnation == cursor.incarnation && self.after.number <= cursor.number;
+        (self.page, self.more, self.after) = (items.into_iter(), more, cursor);
+        if is_continued {
             return Ok(None);
         }
         (self.is_listing, self.list) = (true, self.list + 1);

@@ -40,7 +40,7 @@ async fn has_entry(call: &Call, session: SessionId) -> Result<bool, Error> {
 async fn end_claims(call: &Call, session: SessionId) -> Result<bool, Error> {
     let mut had_claims = false;
     for bucket in CLAIMS {
-        let mut claims = call.cluster.keys("").library(bucket).consistent().due(call.due);
+        let mut claims = call.cluster.keys("").library(bucket).due(call.due);
         while let Some(claim) = claims.try_next().await? {
             if claim.found.owner() == Some(session) {
                 had_claims = true;

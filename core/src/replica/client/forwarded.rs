@@ -181,7 +181,7 @@ impl Call {
             _ => false,
         };
         if is_misleading && self.tries.is_repeated() {
-            Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } }
+            Outcome::Failed { error: Error::timeout(Effect::Unknown) }
         } else {
             outcome
         }

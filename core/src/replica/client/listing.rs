@@ -1,7 +1,6 @@
 //! Reads that one seat answers from what it has learned, without a quorum.
 
 use std::ops::RangeInclusive;
-use std::time::Duration;
 
 use crate::codec::Reader;
 use crate::replica::registers::{Records, Selection};
@@ -36,12 +35,8 @@ pub(super) struct Listing {
 pub(super) enum Freshness {
     /// The client has not asked for that.
     Local,
-    /// Unless it `waits`, the listing fails while there is no quorum.
-    Syncing {
-        request: u64,
-        waits: bool,
-        since: Duration,
-    },
+    /// It waits for this sync.
+    Syncing(u64),
     Synced,
 }
 

@@ -73,6 +73,7 @@ pub(super) fn profile(op: &Op) -> Profile<'_> {
         // That seat learns of the end first, and reports it together with the answer to the release.
         Op::Watch { id, .. } if id.is_in(ENDS) => (KeyChange, HomeOf(id), Never),
         Op::Watch { .. } | Op::WatchRevision { .. } => (KeyChange, AnySeat, Never),
+        Op::Changes { .. } if op.starts_prefix_watch() => (PrefixChange, SameSeat, Always),
         // From there they follow their cursors.
         Op::Changes { .. } => (PrefixChange, SameSeat, Never),
         // This is a step of a lock request, which must not wait for a slow seat.

@@ -14,7 +14,7 @@ use super::Request;
 use super::forwarded::Call;
 use super::routing::{
     best_seat, first_seat, is_declined, is_hedgeable, is_local, is_renewal, is_stranded, is_write,
-    outlasts_declines, request_limit, seat_paces, seat_timeout, waits_by_design,
+    request_limit, seat_paces, seat_timeout, waits_by_design,
 };
 use super::window::Window;
 use crate::replica::peers::{Electorate, Peers};
@@ -143,7 +143,7 @@ impl Remote {
         let Some(call) = self.calls.get(&id) else { return };
         let is_exempt = waits_by_design(&call.op) || is_local(&call.op) || is_renewal(&call.op);
         if is_exempt
-            || matches!(call.op, Op::End { .. } | Op::List { waits: false, .. })
+            || matches!(call.op, Op::End { .. })
             || id.0 >= FIRST_INTERNAL
             || self.window.admits(id, cx.now.saturating_sub(call.created))
         {
@@ -175,9 +175,7 @@ impl Remote {
             matches!(call.op, Op::Backup { number: Some(wanted), .. } if wanted == *number)
                 && seats.iter().any(|(_, other)| other == link)
         };
-        // A listing gives up after one round of the seats, so that must include the slow ones.
-        let tries_each_seat = call.refused > 0 && matches!(call.op, Op::List { waits: false, .. });
-        if !uses_first_link && !tries_each_seat {
+        if !uses_first_link {
             let has_failed = call.timeouts > 0 || call.refused > 0;
             call.next_seat = best_seat(cx, electorate.claimant_links(), call.next_seat, &call.op, has_failed);
         }
@@ -359,7 +357,7 @@ impl Remote {
             if call.refused < electorate.claimants().len() {
                 return self.send_to_next_seat(cx, electorate, id);
             }
-            if outlasts_declines(cx, &call.op) {
+            if !is_local(&call.op) {
                 (call.refused, call.link) = (0, None);
                 return cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(id));
             }
@@ -456,11 +454,7 @@ impl Remote {
                 // A seat learns the end of every lease, so it needs no internal watch.
                 _ if !is_from_handle => {}
                 _ if call.unbound.is_some() => {
-                    self.finish(
-                        cx,
-                        id,
-                        Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } },
-                    );
+                    self.finish(cx, id, Outcome::Failed { error: Error::timeout(Effect::Unknown) });
                 }
                 mut op => {
                     // No other seat answers this put any more, so it may continue in any generation.

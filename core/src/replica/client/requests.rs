@@ -225,8 +225,8 @@ impl Requests {
             Op::Peek { id } => Err(Box::new(listing::peek(registers.records(), &id))),
             Op::Report { report } => Err(Box::new(report_on_store(registers, report))),
             Op::Keys { bucket, prefix, after } => Ok(Action::Walk(bucket, prefix, Start::Keys(after))),
-            Op::List { bucket, prefix, after, synced, waits } => {
-                Ok(Action::Walk(bucket, prefix, Start::List { after, synced, waits }))
+            Op::List { bucket, prefix, after, synced, .. } => {
+                Ok(Action::Walk(bucket, prefix, Start::List { after, synced }))
             }
             Op::Range { bucket, first, last, syncs } => {
                 Ok(Action::Walk(bucket, String::new(), Start::Range { keys: first..=last, syncs }))
@@ -280,7 +280,7 @@ impl Requests {
             Outcome::Failed { error: Error::Overloaded { .. } | Error::StoreFull { .. } }
                 if self.repeated.contains(&origin) =>
             {
-                Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } }
+                Outcome::Failed { error: Error::timeout(Effect::Unknown) }
             }
             Outcome::Erased { .. } if self.repeated.contains(&origin) => {
                 Outcome::Failed { error: Error::LeaseEnded }

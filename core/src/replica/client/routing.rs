@@ -64,29 +64,9 @@ pub(crate) fn is_local(op: &Op) -> bool {
     matches!(profile(op).needs, Needs::OwnState | Needs::OwnBackup)
 }
 
-/// Whether a seat has turned down an operation that another may execute: it waits for its seat, or lacks the quorum
-/// for a listing.
+/// Whether a seat has turned down an operation that another may execute, because it waits for its seat.
 pub(super) fn is_declined(op: &Op, outcome: &Outcome) -> bool {
-    match outcome {
-        Outcome::Failed { error: Error::Refused { .. } } => !matches!(op, Op::Send { .. }),
-        Outcome::Failed { error: Error::NoQuorum { .. } | Error::Timeout { .. } } => {
-            matches!(op, Op::List { waits: false, .. })
-        }
-        _ => false,
-    }
-}
-
-/// Whether an operation is tried again after all connected seats have declined it.
-pub(super) fn outlasts_declines(cx: &Context, op: &Op) -> bool {
-    match op {
-        Op::List { waits: false, .. } => is_still_linking(cx),
-        op => !is_local(op),
-    }
-}
-
-/// Whether this node has only just started, so that links to better seats may be about to come up.
-pub(super) fn is_still_linking(cx: &Context) -> bool {
-    cx.started.is_none_or(|started| cx.now.saturating_sub(started) < cx.settings.peer_timeout)
+    matches!(outcome, Outcome::Failed { error: Error::Refused { .. } }) && !matches!(op, Op::Send { .. })
 }
 
 /// The index of the seat to try first, modulo the number of connected seats.
@@ -113,18 +93,19 @@ pub(crate) fn preferred_seat(peers: &Peers, op: &Op) -> Option<usize> {
     links.iter().position(|link| peers.hello(*link).is_some_and(|hello| hello.node == node))
 }
 
-/// Whether the seat on a link lacks a quorum that the operation needs. Watches change seats by themselves.
+/// Whether the seat on a link lacks a quorum that the operation needs. Running watches change seats by themselves.
 pub(super) fn is_stranded(probes: &Probes, link: LinkId, op: &Op) -> bool {
-    probes.is_stranded(link) && matches!(profile(op).needs, Needs::Quorum | Needs::Turn)
+    probes.is_stranded(link)
+        && (matches!(profile(op).needs, Needs::Quorum | Needs::Turn) || op.starts_prefix_watch())
 }
 
 /// The first index from `next` on, modulo the number of links, whose seat is healthy, or else at least has a quorum.
 /// A near seat is preferred until the call `has_failed` somewhere, and from then on all seats get their turn.
 pub(super) fn best_seat(cx: &Context, links: &[LinkId], next: usize, op: &Op, has_failed: bool) -> usize {
     // Another seat would send a bucket watcher everything again.
-    let is_tied = matches!(op, Op::Changes { .. });
+    let is_tied = matches!(op, Op::Changes { .. }) && !op.starts_prefix_watch();
     let avoids = |link| if is_tied { cx.is_catching_up(link) } else { cx.avoids(link) };
-    let prefers_near = !has_failed && !matches!(op, Op::Changes { after: Some(_), .. });
+    let prefers_near = !has_failed && !is_tied;
     let (mut distant, mut avoided) = (None, None);
     for index in (0..links.len()).map(|step| next.wrapping_add(step)) {
         match links[index % links.len()] {

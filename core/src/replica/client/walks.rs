@@ -11,7 +11,6 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::listing::{self, Freshness, Listing, MAX_PAGE_KEYS, MAX_VISITS, has_prefix};
-use super::routing::is_still_linking;
 use crate::replica::durability::{CatchUp, Syncs};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Registers;
@@ -43,7 +42,6 @@ pub(super) enum Start {
     List {
         after: Option<Key>,
         synced: Option<Incarnation>,
-        waits: bool,
     },
     Range {
         keys: RangeInclusive<Key>,
@@ -111,8 +109,7 @@ impl Walks {
         let listing = |after, freshness| {
             (Stage::Keys(Listing { after, range, items: Vec::new(), freshness, cutoff }), first)
         };
-        let mut syncing =
-            |waits| Freshness::Syncing { request: self.syncs.request(cx), waits, since: cx.now };
+        let mut syncing = || Freshness::Syncing(self.syncs.request(cx));
         let (stage, position) = match start {
             Start::Keys(after) => listing(after, Freshness::Local),
             Start::List { after, synced: Some(_), .. }
@@ -120,8 +117,8 @@ impl Walks {
             {
                 listing(after, Freshness::Synced)
             }
-            Start::List { after, waits, .. } => listing(after, syncing(waits)),
-            Start::Range { syncs, .. } => listing(None, if syncs { syncing(true) } else { Freshness::Local }),
+            Start::List { after, .. } => listing(after, syncing()),
+            Start::Range { syncs, .. } => listing(None, if syncs { syncing() } else { Freshness::Local }),
             Start::Changes(None) => (Stage::Replying, first),
             Start::Changes(Some(cursor)) => match Position::from_wire(cursor, cx.me.incarnation()) {
                 None => (Stage::Foreign, first),
@@ -142,22 +139,6 @@ impl Walks {
         if let Some(at) = self.all.iter().position(|walk| walk.origin == origin) {
             self.all.remove(at);
         }
-    }
-
-    /// Fails the listings that do not wait for a quorum. Call this while too few seats can vote.
-    pub(crate) fn decline_listings(&mut self, cx: &mut Context, electorate: &Electorate) {
-        // Linked seats usually vote again soon, after a reconfiguration or a compaction.
-        let may_recover = electorate.has_quorum() || is_still_linking(cx);
-        let grace = if may_recover { cx.settings.peer_timeout } else { Duration::ZERO };
-        self.all.retain(|walk| match walk.stage {
-            Stage::Keys(Listing { freshness: Freshness::Syncing { waits: false, since, .. }, .. })
-                if cx.now.saturating_sub(since) >= grace =>
-            {
-                cx.emit(Event::Answer(walk.origin, Outcome::Failed { error: electorate.timed_out() }));
-                false
-            }
-            _ => true,
-        });
     }
 
     /// Starts a sync for the observers that have waited for long.
@@ -238,7 +219,7 @@ impl Walk {
     ) -> Option<Outcome> {
         match &mut self.stage {
             Stage::Keys(listing) => {
-                if let Freshness::Syncing { request, .. } = listing.freshness {
+                if let Freshness::Syncing(request) = listing.freshness {
                     if !syncs.is_done(request) {
                         return None;
                     }

@@ -38,7 +38,7 @@ impl Replica {
             return;
         }
         self.sessions.change_cluster(cx);
-        self.remote.fail_sent_swaps(cx, &Error::Timeout { effect: Effect::Unknown });
+        self.remote.fail_sent_swaps(cx, &Error::timeout(Effect::Unknown));
         self.peers.forget_cluster(cx, &self.membership);
         self.membership = Membership::expecting(self.membership.name().cloned(), cluster);
         self.peers.review(cx, &self.membership);

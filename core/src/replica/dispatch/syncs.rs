@@ -11,9 +11,6 @@ impl Replica {
         if !walks.syncs.is_wanted() {
             return;
         }
-        if !self.peers.has_voting_quorum(cx, &self.membership) {
-            walks.decline_listings(cx, electorate);
-        }
         let query = walks.syncs.next_report_query(cx, electorate);
         if let Some(query) = query {
             cx.emit(Event::ToSelf(Message::AskReport {

@@ -1,8 +1,8 @@
-//! A listing includes every acknowledged write, or is marked as stale.
+//! A listing includes every acknowledged write, and so does the start of a prefix watch.
 
 use std::time::Duration;
 
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt};
 use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{Bucket, Error, Incarnation, Keys, Settings, Timer};
 
@@ -83,9 +83,8 @@ fn fleet() -> Fleet {
     Fleet::new(Settings::default(), 0, &[1, 2, 3, OBSERVER])
 }
 
-/// The number of items, and whether the listing is stale.
-async fn count(mut keys: Keys) -> Result<(usize, bool), Error> {
-    Ok(((&mut keys).try_collect::<Vec<_>>().await?.len(), keys.is_stale()))
+async fn count(keys: Keys) -> Result<usize, Error> {
+    Ok(keys.try_collect::<Vec<_>>().await?.len())
 }
 
 #[test]
@@ -97,70 +96,72 @@ fn keys_and_locks_are_current_with_one_link_down() {
     let (writer, reader, world) = (fleet.node(1), fleet.node(3), &mut fleet.world);
     for n in 1..=10 {
         world.run(writer.set(&n, &n)).unwrap();
-        assert_eq!(world.run(count(reader.keys(""))), Ok((n, false)));
+        assert_eq!(world.run(count(reader.keys(""))), Ok(n));
         let guard = world.run(writer.lock("lock")).unwrap();
-        assert_eq!(world.run(count(reader.locks())), Ok((1, false)));
+        assert_eq!(world.run(count(reader.locks())), Ok(1));
         world.run(guard.release()).unwrap();
-        assert_eq!(world.run(count(reader.locks())), Ok((0, false)));
+        assert_eq!(world.run(count(reader.locks())), Ok(0));
     }
 }
 
 #[test]
-fn a_cut_off_seat_is_stale_and_observers_use_another() {
+fn a_cut_off_seat_waits_and_observers_use_another() {
     let mut fleet = fleet();
     let [cut_off, healthy, observer] = [1, 2, OBSERVER].map(|node| fleet.node(node));
     fleet.isolate(1);
     let world = &mut fleet.world;
     world.run(healthy.put("key", &1)).unwrap();
+    let _guard = world.run(healthy.lock("lock")).unwrap();
     // The seat has not noticed yet.
-    assert_eq!(world.run(count(cut_off.keys("").timeout(SECOND / 10))), Ok((0, true)));
+    assert_eq!(world.run(count(cut_off.keys("").timeout(SECOND / 10))).unwrap_err().code(), "Timeout");
     for _ in 0..6 {
-        assert_eq!(world.run(count(observer.keys(""))), Ok((1, false)));
-        assert_eq!(world.run(count(cut_off.keys(""))), Ok((0, true)));
+        assert_eq!(world.run(count(observer.keys(""))), Ok(1));
     }
-    assert_eq!(world.begin(count(cut_off.keys("").local())).take(), Ok((0, false)));
-    let failed = world.run(count(cut_off.keys("").consistent().timeout(SECOND)));
-    assert!(matches!(failed, Err(Error::NoQuorum { .. })), "{failed:?}");
-    let waiting = world.begin(count(cut_off.keys("").consistent()));
+    assert_eq!(world.begin(count(cut_off.keys("").local())).take(), Ok(0));
+    let waiting = [cut_off.keys(""), cut_off.locks()].map(|keys| world.begin(count(keys)));
     world.pass(10 * SECOND);
+    assert_eq!(world.run(count(cut_off.keys("").timeout(SECOND))).unwrap_err().code(), "NoQuorum");
     world.network.heal();
     world.pass(5 * SECOND);
-    assert_eq!(waiting.take(), Ok((1, false)));
+    assert_eq!(waiting.map(|count| count.take()), [Ok(1), Ok(1)]);
 }
 
 #[test]
-fn an_observer_is_stale_if_no_seat_has_a_quorum() {
+fn an_observer_lists_nothing_if_no_seat_has_a_quorum() {
     let mut fleet = fleet();
     let observer = fleet.node(OBSERVER);
     fleet.world.run(observer.put("key", &1)).unwrap();
     fleet.world.pass(SECOND);
     (1..=3).for_each(|seat| fleet.isolate(seat));
-    // These fill the window for overdue calls.
-    (0..100).for_each(|key| drop(fleet.world.begin(observer.get(&key))));
     fleet.world.pass(10 * SECOND);
-    for node in [observer, fleet.start(OBSERVER + 1)] {
-        assert_eq!(fleet.world.run(count(node.keys(""))), Ok((1, true)));
-    }
+    let failed = fleet.world.run(count(observer.keys("").timeout(10 * SECOND)));
+    assert!(matches!(failed, Err(Error::NoQuorum { .. } | Error::Timeout { .. })), "{failed:?}");
+    assert_eq!(fleet.world.run(count(observer.keys("").local())), Ok(1));
 }
 
 #[test]
-fn a_new_observer_waits_for_its_links_to_other_seats() {
-    let mut world = World::new();
-    write_unseen(&mut world, "key");
-    world.pass(3);
-    world.start(4);
-    world.link(3, 4);
-    let op = Op::List {
-        bucket: Bucket::default(),
-        prefix: String::new(),
-        after: None,
-        synced: None,
-        waits: false,
-    };
-    let call = world.call(4, op, None);
-    world.pass_milliseconds(100);
-    world.link(1, 4);
-    assert!(matches!(world.outcome(call), Some(Outcome::List { items, .. }) if items.len() == 1));
+fn a_new_prefix_watch_starts_with_current_values() {
+    for cut_off in 1..=3 {
+        let mut fleet = fleet();
+        let [seat, writer, observer] = [cut_off, cut_off % 3 + 1, OBSERVER].map(|node| fleet.node(node));
+        fleet.world.run(writer.set("key", "old")).unwrap();
+        fleet.world.pass(SECOND);
+        fleet.isolate(cut_off);
+        let world = &mut fleet.world;
+        world.run(writer.set("key", "new")).unwrap();
+        let [at_seat, at_observer] = [seat, observer].map(|node| {
+            world.begin(async move {
+                let (_, state) = node.watch_prefix("k").next().await.unwrap().unwrap();
+                state.found.unwrap().value::<String>().unwrap()
+            })
+        });
+        world.pass(3 * SECOND);
+        assert_eq!(at_observer.take(), "new");
+        assert!(!at_seat.is_done());
+        world.network.heal();
+        world.pass(10 * SECOND);
+        assert_eq!(at_seat.take(), "new");
+    }
 }
 
 #[test]
@@ -170,7 +171,7 @@ fn a_restarted_seat_waits_for_its_links() {
     let put = fleet.node(1).put("key", &1);
     fleet.world.run(put).unwrap();
     let keys = fleet.start(3).keys("");
-    assert_eq!(fleet.world.run(count(keys)), Ok((1, false)));
+    assert_eq!(fleet.world.run(count(keys)), Ok(1));
 }
 
 #[test]
@@ -201,7 +202,7 @@ fn takes_one_round_trip_and_at_most_half_more_while_its_keys_change() {
             world.begin(count(nodes[at].keys("1/")));
             world.pass(ROUND_TRIP / 7);
             let start = world.timer.now();
-            assert_eq!(world.run(count(nodes[at].keys("0/"))), Ok((100, false)));
+            assert_eq!(world.run(count(nodes[at].keys("0/"))), Ok(100));
             world.timer.now() - start
         });
         let latencies: Vec<_> = latencies.collect();
