@@ -50,6 +50,8 @@ super::group::group! { $ epochs:
     backups_omit_later_changes: BackupsOmitLaterChanges,
     /// A backup has each key with a TTL, and the state of its session. Without this, a seat is like one of 0.1.2.
     backups_keep_ttl_keys: BackupsKeepTtlKeys,
+    /// A drain waits for a vote that changes a TTL, which may have been acknowledged by a seat that has failed since.
+    drains_await_ttl_changes: DrainsAwaitTtlChanges,
     /// If the stores change, a seat acknowledges heartbeats for its old epoch only briefly.
     ///
     /// Counterexample: it and the removed store keep an owner's lock alive, while the other two seats end its session.

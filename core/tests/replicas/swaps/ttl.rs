@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use paxoskv_core::codec::Hex;
 use paxoskv_core::paxos::QueryId;
-use paxoskv_core::wire::{Message, Op, TtlTimer, write_frame};
-use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, Roster, SessionId};
+use paxoskv_core::wire::{Message, Op, Outcome, TtlTimer, write_frame};
+use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, Roster, Rule, Rules, SessionId};
 
 use super::{SwapSteps, sent_by, version};
 use crate::rules::{holds, needs};
@@ -43,6 +43,31 @@ fn lasts(world: &mut World, seconds: u64) -> bool {
 #[test]
 fn a_session_needs_no_heartbeats() {
     needs!(TtlSessionsAreNotSuspected, |world| lasts(&mut with_session(world), 4));
+}
+
+#[test]
+fn a_backup_has_a_change_of_ttl_that_only_a_dead_seat_had_learned() {
+    // The state of a key's session has that session's nonce as its request ID.
+    let nonce = RequestId(SESSION.incarnation.node.0);
+    let state = |seconds| SESSION.state_entry(Duration::from_secs(seconds), None, nonce);
+    let (mut world, id) = (World::default().begin(), SESSION.state_key());
+    assert!(world.wins(1, Op::Put { id: id.clone(), entry: state(60), within: None, turn: None }));
+    world.arrives = Some(|from, to, message| {
+        from != 1 || to == 2 && matches!(message, Message::Prepare { .. } | Message::Accept { .. })
+    });
+    let (value, request) = (Some(state(600).value), RequestId([1; 16]));
+    assert!(world.wins(1, Op::Swap { id, expected: version(0), value, request, is_retry: false }));
+    world.kill(1);
+    let backup = world.call(3, Op::Backup { number: None, after: None }, None);
+    world.pass(5);
+    let Some(Outcome::Backup { keys, .. }) = world.outcome(backup) else { panic!("no backup") };
+    assert_eq!(keys[0].entry.as_ref().unwrap().value.cbor(), state(600).value.cbor());
+}
+
+#[test]
+fn a_backup_misses_that_change_unless_its_drain_waits() {
+    let rules = Rules::without(Rule::DrainsAwaitTtlChanges);
+    assert!(rules.fail(a_backup_has_a_change_of_ttl_that_only_a_dead_seat_had_learned));
 }
 
 #[test]

@@ -54,6 +54,8 @@ const BY_STEPS: &[&str] = &[
     "drain_before_freeze",
     "catch_up_before_freeze",
     "backups_keep_ttl_keys",
+    "drains_await_ttl_changes",
+    "wins_precede_deadlines",
     "retired_latches_show_no_win",
     "only_first_tries_carry",
     "vacancy_follows_the_get",

@@ -80,9 +80,15 @@ impl KeyRecord {
         Bootstrap::ends_epoch(&self.id).is_some()
     }
 
-    /// Whether this key's ballots go on during a pause: those for a roster, and for the revisions of a TTL session.
+    /// Whether this key's ballots go on during a pause: those for a roster, and for the revisions of a TTL session. A
+    /// vote for another TTL may have been acknowledged, so a backup has to wait for it.
     pub(crate) fn ignores_pause(&self) -> bool {
-        self.is_roster() || self.id.is_in(SESSIONS) && self.held.newest_learned().is_some()
+        let changes_ttl = |state: &Entry| {
+            let vote = self.held.accepted().filter(|_| Rules::of_thread().drains_await_ttl_changes());
+            vote.is_some_and(|(_, vote)| vote.erased_lease().is_none() && vote.value != state.value)
+        };
+        self.is_roster()
+            || self.id.is_in(SESSIONS) && self.held.newest_learned().is_some_and(|state| !changes_ttl(state))
     }
 
     /// Whether no component refers to the record, and it has no unwritten change.
