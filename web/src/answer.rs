@@ -8,8 +8,8 @@ use std::time::Duration;
 use paxoskv_core::codec::{Head, Writer};
 use paxoskv_core::recipes::LockStatus;
 use paxoskv_core::{
-    BucketKind, Chosen, Error, Expiry, Found, Generation, Key, Listed, Loss, PrefixEvent, SeatRelease,
-    SeatState, SeatStatus, SessionId, State, Status, Usage, Value,
+    BucketKind, Chosen, EraseReport, Error, Expiry, Found, Generation, Key, Listed, Loss, PrefixEvent,
+    SeatRelease, SeatState, SeatStatus, SessionId, State, Status, Usage, Value,
 };
 use wasm_bindgen::JsValue;
 
@@ -149,6 +149,12 @@ impl Plain for Chosen {
     fn write(&self, w: &mut Writer) {
         let (value, generation) = (Raw(self.cbor()), self.generation());
         entry(w, &[("value", &value), ("generation", &generation), ("won", &self.won())], Some(self.found()));
+    }
+}
+
+impl Plain for EraseReport {
+    fn write(&self, w: &mut Writer) {
+        object(w, &[("erased", &self.erased), ("permanent", &self.permanent)]);
     }
 }
 

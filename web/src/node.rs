@@ -7,13 +7,12 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use futures::future::LocalBoxFuture;
 use futures::{FutureExt, StreamExt};
-use paxoskv_core::{BucketKind, Cluster, Effect, Error, Generation, Key, KeyVersion, Value};
+use paxoskv_core::{BucketKind, Cluster, Effect, Error, Generation, Key, KeyVersion, Keys, Value};
 use wasm_bindgen::prelude::*;
 
 use crate::answer::{Answer, Thrown, bytes};
 use crate::call::{Call, Items};
 use crate::claim::{Claim, Otherwise, Wanted};
-use crate::listing::{self, Freshness};
 use crate::owned::Holding;
 use crate::ports::duration;
 
@@ -23,7 +22,7 @@ extern "C" {
     fn warn(text: &str);
 }
 
-/// The package is built without logs, so the warning of a fallback goes to the console.
+/// The package is built without logs, so its warnings go to the console.
 fn warn_once(text: &str) {
     thread_local!(static WARNED: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) });
     if !WARNED.with_borrow(|warned| warned.iter().any(|earlier| earlier == text)) {
@@ -43,8 +42,9 @@ pub struct Node {
 
 impl Node {
     pub(crate) fn new(cluster: Cluster, driver: LocalBoxFuture<'static, Result<(), Error>>) -> Self {
+        cluster.warn_with(warn_once);
         Self {
-            cluster: cluster.warn_with(warn_once),
+            cluster,
             driver: Some(driver),
             #[cfg(feature = "node")]
             remote: None,
@@ -120,7 +120,7 @@ impl Node {
     #[wasm_bindgen(js_name = timedOut)]
     pub fn timed_out(&self) -> JsValue {
         let status = self.cluster.statuses().next().now_or_never().flatten();
-        bytes(&status.map_or(Error::Timeout { effect: Effect::None }, |status| status.timed_out()))
+        bytes(&status.map_or(Error::timeout(Effect::None), |status| status.timed_out()))
     }
 
     /// Removes the store in `seat`. If `with` is set, the spare waiting for that seat number replaces it.
@@ -167,6 +167,10 @@ extern "C" {
     fn bound_to(this: &Leases) -> Option<Vec<u8>>;
     #[wasm_bindgen(method, getter, js_name = boundToBucket)]
     fn bound_to_bucket(this: &Leases) -> Option<String>;
+}
+
+fn listing(keys: Keys, timeout: f64, local: bool) -> Items {
+    Items::new(if local { keys.local() } else { keys }.timeout(duration(timeout)))
 }
 
 fn version(generation: f64, revision: f64) -> KeyVersion {
@@ -319,8 +323,14 @@ impl Node {
     }
 
     /// Streams the keys that start with `prefix`.
-    pub fn keys(&self, bucket: &str, prefix: &str, timeout: f64, freshness: Freshness) -> Items {
-        listing::items(self.cluster.keys(prefix).bucket(bucket).timeout(duration(timeout)), freshness)
+    pub fn keys(&self, bucket: &str, prefix: &str, timeout: f64, local: bool) -> Items {
+        listing(self.cluster.keys(prefix).bucket(bucket), timeout, local)
+    }
+
+    /// Erases the keys that start with `prefix`, and resolves to their names.
+    #[wasm_bindgen(js_name = erasePrefix)]
+    pub fn erase_prefix(&self, bucket: &str, prefix: &str, timeout: f64) -> Call {
+        Call::new(self.cluster.erase_prefix(prefix).bucket(bucket).timeout(duration(timeout)))
     }
 
     /// Streams a key's states, skipping generations before `from`.
@@ -428,20 +438,22 @@ impl Node {
     }
 
     /// Streams the current lock holders, or only the holders of shared and counting locks if `shared` is set.
-    pub fn locks(&self, shared: bool, timeout: f64, freshness: Freshness) -> Items {
+    pub fn locks(&self, shared: bool, timeout: f64, local: bool) -> Items {
         let holders = if shared { self.cluster.shared_locks() } else { self.cluster.locks() };
-        listing::items(holders.timeout(duration(timeout)), freshness)
+        listing(holders, timeout, local)
     }
 
-    /// Prepares a campaign with `value`, which deposes the leader if `steal` is set.
+    /// Prepares a campaign with `value`, which deposes the leader if `steal` is set. One that `serves` accepts calls.
     pub fn campaign(
         &self,
         election: String,
         value: Vec<u8>,
         timeout: f64,
         steal: bool,
+        serves: bool,
     ) -> Result<Claim, Thrown> {
         let campaign = self.cluster.election(election).campaign(Value::from_cbor(value)?);
+        let campaign = if serves { campaign.accept_calls() } else { campaign };
         let otherwise = if steal { Otherwise::Steal } else { Otherwise::Wait };
         Ok(Claim(Wanted::Leadership(campaign.timeout(duration(timeout)), otherwise)))
     }
@@ -463,7 +475,7 @@ impl Node {
     #[wasm_bindgen(js_name = callLeader)]
     pub fn call_leader(&self, election: String, request: Vec<u8>, timeout: f64) -> Result<Call, Thrown> {
         let call = self.cluster.election(election).call(Value::from_cbor(request)?);
-        Ok(Call::new(call.timeout(duration(timeout)).without_mailbox()))
+        Ok(Call::new(call.timeout(duration(timeout))))
     }
 
     /// Streams the leader's value, starting with the current state.

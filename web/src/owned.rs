@@ -116,6 +116,12 @@ impl Holding {
         messages(self.0.messages())
     }
 
+    /// Streams the requests to this leader of `election`, even if it has a TTL.
+    pub fn requests(&mut self, election: &str) -> Result<Items, Thrown> {
+        self.0.accept_calls(election)?;
+        Ok(self.messages())
+    }
+
     /// Frees this handle without releasing ownership.
     pub fn detach(self) {
         self.0.detach();

@@ -1,6 +1,6 @@
 //! Elections.
 
-use std::future::{IntoFuture, ready};
+use std::future::IntoFuture;
 
 use super::draining::unless_draining;
 use super::holding::{Holding, holding};
@@ -8,9 +8,10 @@ use super::mailbox;
 use super::release::release;
 use super::taking::{Otherwise, request_key};
 use super::tenure::{Tenure, tenure_methods};
-use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method};
+use crate::api::call::{BoxFuture, Caller, due_method, timeout_method};
 use crate::api::{Cluster, Found, Get, IntoValue, Keys, SessionCall, Watch};
-use crate::types::{ELECTIONS, Error, Generation, SessionId, Value};
+use crate::codec::Quoted;
+use crate::types::{ELECTIONS, Error, Generation, SessionId, Subject, Value};
 
 holding! {
     /// The leadership of an election. Created by awaiting [`Election::campaign`].
@@ -86,7 +87,7 @@ impl Election {
     /// election's name is too large. [`Error::Closed`] if the node is [draining](Cluster::drain).
     pub fn campaign(&self, value: impl IntoValue) -> Campaign {
         let (caller, name) = (self.cluster.caller(), self.name.clone());
-        Campaign { caller, name, value: value.into_value(), tenure: Tenure::default(), start: Campaign::run }
+        Campaign { caller, name, value: value.into_value(), tenure: Tenure::default(), accepts_calls: false }
     }
 
     /// Resigns on behalf of `session`, as [`Lock::release_for`](super::Lock::release_for) releases a lock.
@@ -166,8 +167,7 @@ pub struct Campaign {
     name: String,
     value: Result<Value, Error>,
     pub(super) tenure: Tenure,
-    /// A pointer, so that programs that open no mailbox, such as the browser build, do not link its code.
-    start: fn(Self, Otherwise) -> BoxFuture<Option<Holding>>,
+    accepts_calls: bool,
 }
 
 impl Campaign {
@@ -187,7 +187,7 @@ impl Campaign {
     ///
     /// Within a session that has no TTL, the campaign fails with [`Error::InvalidArgument`].
     pub fn accept_calls(self) -> Self {
-        Self { start: Self::run_with_mailbox, ..self }
+        Self { accepts_calls: true, ..self }
     }
 
     /// Becomes the leader ahead of other candidates, by ending the current leader's session.
@@ -206,7 +206,8 @@ impl Campaign {
         // Only campaigns write this key, and their entries are never permanent.
         let permanent = || Error::invalid("cannot campaign: this election has a permanent leader");
         let (cluster, name) = (self.caller.cluster.clone(), self.name.clone());
-        let elected = unless_draining(cluster, name, (self.start)(self, otherwise));
+        let run = if self.accepts_calls { Self::run_with_mailbox } else { Self::run };
+        let elected = unless_draining(cluster, name, run(self, otherwise));
         Box::pin(async move { elected.await?.map(Leadership).ok_or_else(permanent) })
     }
 
@@ -229,9 +230,9 @@ impl Campaign {
             }
             let (call, name) = (self.caller.clone().begin(), self.name.clone());
             mailbox::mark_served(&call, &name).await?;
-            let Some(leadership) = self.due(call.due).run(otherwise).await? else { return Ok(None) };
-            let inbox = mailbox::open(&name, &leadership)?;
-            Ok(Some(leadership.with_inbox(inbox)))
+            let Some(mut leadership) = self.due(call.due).run(otherwise).await? else { return Ok(None) };
+            leadership.accept_calls(&name)?;
+            Ok(Some(leadership))
         })
     }
 }
@@ -253,19 +254,10 @@ pub struct CallLeader {
     request: Result<Value, Error>,
 }
 
-/// Finds the session that receives the requests to a leader with a TTL, given the election's name and its entry.
-type FindReceiver = fn(Call, String, Found) -> BoxFuture<Option<SessionId>>;
-
 impl CallLeader {
     timeout_method!(caller);
 
-    /// Not part of the API: never uses the mailbox of a leader with a TTL. JavaScript does that itself.
-    #[doc(hidden)]
-    pub fn without_mailbox(self) -> BoxFuture<Found> {
-        Box::pin(self.run(|_, _, leader| Box::pin(ready(Ok(leader.owner())))))
-    }
-
-    async fn run(self, find_receiver: FindReceiver) -> Result<Found, Error> {
+    async fn run(self) -> Result<Found, Error> {
         let (request, call) = (self.request?, self.caller.begin());
         loop {
             let leader = call.cluster.get(&self.name).library(ELECTIONS).wait().due(call.due).await?;
@@ -281,7 +273,7 @@ impl CallLeader {
                 });
             }
             let receiver = match session.has_ttl() {
-                true => find_receiver(call.clone(), self.name.clone(), leader.clone()).await?,
+                true => mailbox::find(call.clone(), self.name.clone(), leader.clone()).await?,
                 false => Some(session),
             };
             let Some(receiver) = receiver else { continue };
@@ -298,6 +290,7 @@ impl IntoFuture for CallLeader {
     type Output = Result<Found, Error>;
     type IntoFuture = BoxFuture<Found>;
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.run(mailbox::find))
+        let name = format!("election {}", Quoted(&self.name));
+        Box::pin(async move { self.run().await.map_err(|error| error.about(|| Subject::new(name))) })
     }
 }

@@ -56,8 +56,13 @@ impl Holding {
         self
     }
 
-    pub(super) fn with_inbox(self, inbox: Inbox) -> Self {
-        Self { inbox: Some(inbox), ..self }
+    /// Not part of the API: lets a leadership of `election` that has a TTL receive calls as its [messages](Self::messages).
+    #[doc(hidden)]
+    pub fn accept_calls(&mut self, election: &str) -> Result<(), Error> {
+        if self.inbox.is_none() && self.session.id().has_ttl() {
+            self.inbox = Some(super::mailbox::open(election, self)?);
+        }
+        Ok(())
     }
 
     /// Returns the fencing token, which increases with each holder.

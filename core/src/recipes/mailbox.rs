@@ -1,8 +1,7 @@
 //! Requests to a leader with a TTL, whose session belongs to no node and so cannot receive messages.
 //!
 //! Such a leader also wins a private election without a TTL, its *mailbox*, which is named after its fencing token.
-//! Callers use that if the election is marked as served. JavaScript members use the same keys.
-// The other side is `web/js/member/ttl_leaders.js`.
+//! Callers use that if the election is marked as served.
 
 use std::pin::pin;
 
@@ -15,6 +14,7 @@ use super::inbox::{Inbox, Reader};
 use super::taking::Otherwise;
 use crate::api::call::{BoxFuture, Call};
 use crate::api::{Background, Cluster, Found, Session};
+use crate::driver::Deadline;
 use crate::types::{Bucket, ELECTIONS, Effect, Error, Generation, Key, KeyId, SessionId};
 
 /// The bucket of the marks, and the start of the mailboxes' names.
@@ -55,16 +55,26 @@ pub(super) fn find(call: Call, election: String, leader: Found) -> BoxFuture<Opt
 /// Keeps a mailbox open until the leadership is lost, or the result is dropped.
 pub(super) fn open(election: &str, leadership: &Holding) -> Result<Inbox, Error> {
     let (cluster, (readers, waiting)) = (leadership.session().cluster(), mpsc::unbounded());
-    let task = Box::pin(keep_open(cluster.clone(), name_of(election, leadership.token()), waiting));
+    let task = Box::pin(keep_open(cluster.clone(), election.into(), leadership.token(), waiting));
     let task = Box::pin(select(leadership.lost(), task).map(drop));
     Ok(Inbox::new(Background::spawn(cluster, task)?, readers))
 }
 
 /// The leadership can outlast the mailbox's session, so this wins the mailbox again whenever it is lost.
-async fn keep_open(cluster: Cluster, name: String, mut readers: mpsc::UnboundedReceiver<Reader>) {
+async fn keep_open(
+    cluster: Cluster,
+    election: String,
+    token: Generation,
+    mut readers: mpsc::UnboundedReceiver<Reader>,
+) {
     let mut has_warned = false;
     loop {
-        match cluster.election(&name).campaign(&()).run(Otherwise::Wait).await {
+        let won = async {
+            // A JavaScript leader can begin to serve after its campaign.
+            mark_served(&Call { cluster: cluster.clone(), due: Deadline::NEVER }, &election).await?;
+            cluster.election(name_of(&election, token)).campaign(&()).run(Otherwise::Wait).await
+        };
+        match won.await {
             Ok(Some(mailbox)) => {
                 drop(select(mailbox.lost(), pin!(deliver(mailbox.session(), &mut readers))).await)
             }

@@ -3,7 +3,7 @@
 import { hasPart, warnIfAmbiguous } from "./ambiguous_keys.js";
 import { decode } from "./decode.js";
 import { encode } from "./encode.js";
-import { invalid } from "./errors.js";
+import { PaxosError, invalid } from "./errors.js";
 import { named } from "./names.js";
 import { MAX_KEY } from "./sizes.js";
 
@@ -30,3 +30,23 @@ export function encodeKey(key, isWrite = false, what = "key") {
 
 /** @param {Uint8Array} bytes */
 export const nameOfKey = (bytes) => named("key", decode(bytes));
+
+/** The codes of the core's errors that concern one key, but do not name it. */
+const ABOUT_KEY = ["InvalidArgument", "LeaseEnded", "TooLarge", "WriteOnce"];
+
+/**
+ * Names the key in the error of a write.
+ *
+ * @template T
+ * @param {Uint8Array} bytes
+ * @param {Promise<T>} write
+ * @param {AbortSignal} [signal] Its reason is passed on unchanged.
+ */
+export async function namingKey(bytes, write, signal) {
+  try {
+    return await write;
+  } catch (error) {
+    const isOwn = error instanceof PaxosError && ABOUT_KEY.includes(error.code) && error !== signal?.reason;
+    throw isOwn ? new PaxosError(error.code, `${nameOfKey(bytes).slice(0, 200)}: ${error.message}`) : error;
+  }
+}

@@ -11,7 +11,7 @@ import { Drain } from "../common/drain.js";
 import { encode } from "../common/encode.js";
 import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { refuseOptions, warnOfOptions } from "../common/ignored.js";
-import { encodeKey, nameOfKey } from "../common/keys.js";
+import { encodeKey, nameOfKey, namingKey } from "../common/keys.js";
 import { named } from "../common/names.js";
 import { count, seatNumber, sessionId, text, version } from "../common/options.js";
 import { Server, callLeader } from "../common/serve.js";
@@ -20,7 +20,6 @@ import { MIXED_TTL, mixesTtl } from "../common/update.js";
 import { unlessAborted } from "../common/waiting.js";
 import { readCall } from "./call_options.js";
 import { retryOverloaded, timed } from "./calls.js";
-import { erasePrefix } from "./erase_prefix.js";
 import { readExpiry } from "./expiry.js";
 import { Handle } from "./handle.js";
 import { fromCluster, hold, holdingOf } from "./held.js";
@@ -32,7 +31,6 @@ import { withReset } from "./reset.js";
 import { isUp } from "./seats.js";
 import { adoptSession, markClosed, openSession, ownSession } from "./session.js";
 import { ownMessages, untilLeave } from "./streams.js";
-import { askLeader, markServed, requestsOf } from "./ttl_leaders.js";
 
 /** @typedef {import("../types/cluster.js").Cluster} Promised */
 
@@ -138,7 +136,7 @@ export class Cluster extends Handle {
     const isSafe = leases.mutable || leases.overwrites || !tab.plan.mayRepeatFrames;
     const run = (left) =>
       isSafe ? timed(tab, { timeout: left, signal }, put) : tab.request((core) => put(core, left), signal);
-    return tab.admit(bytes, item, run, { timeout: end - performance.now(), signal });
+    return namingKey(bytes, tab.admit(bytes, item, run, { timeout: end - performance.now(), signal }), signal);
   }
 
   async get(key, options) {
@@ -149,18 +147,21 @@ export class Cluster extends Handle {
 
   async erase(key, options) {
     const { bucket, timeout, signal } = this.#read("erase", options, `ifVersion ${KEY}`);
+    const bytes = encodeKey(key);
     // The result of a get that found nothing must not make the erase unconditional.
     if (options && "ifVersion" in options) {
       const { generation, revision } = version(options.ifVersion, "options.ifVersion");
-      const [bytes, limits] = [encodeKey(key), { timeout, signal }];
-      return timed(this.#tab, limits, (core, left) => core.eraseVersion(bucket, bytes, generation, revision, left));
+      const limits = { timeout, signal };
+      const erase = (core, left) => core.eraseVersion(bucket, bytes, generation, revision, left);
+      return namingKey(bytes, timed(this.#tab, limits, erase), signal);
     }
     // Another seat may have erased the entry before one answers `Overloaded`. A repeat could erase the next entry.
-    return this.#tab.request((core) => core.erase(bucket, encodeKey(key), timeout), signal);
+    return namingKey(bytes, this.#tab.request((core) => core.erase(bucket, bytes, timeout), signal), signal);
   }
 
   async erasePrefix(prefix, options) {
-    return erasePrefix(this, text(prefix, "prefix"), this.#read("erasePrefix", options, KEY));
+    const [start, { bucket, ...limits }] = [text(prefix, "prefix"), this.#read("erasePrefix", options, KEY)];
+    return timed(this.#tab, limits, (core, left) => core.erasePrefix(bucket, start, left));
   }
 
   async expiry(key, options) {
@@ -367,18 +368,15 @@ class Election extends Handle {
   #name;
   /** The offices that this object has won. */
   #offices = [];
-  #cluster;
   #server;
 
   constructor(cluster, name) {
     super();
-    [this.#cluster, this.#tab, this.#name] = [cluster, tabOf(cluster), name];
-    const campaign = async ({ value = null, ttl, signal }) => {
-      if (ttl) await markServed(cluster, name, signal);
-      return this.#campaign(value, { ttl, signal });
-    };
-    const requests = (held, signal) => requestsOf(cluster, name, held, signal);
-    const ended = (held) => this.#offices.find((office) => office.held === held)?.ended ?? AbortSignal.abort();
+    [this.#tab, this.#name] = [tabOf(cluster), name];
+    const campaign = ({ value = null, ttl, signal }) => this.#campaign(value, { ttl, signal }, true);
+    const officeOf = (held) => this.#offices.find((office) => office.held === held);
+    const requests = (held, signal) => officeOf(held)?.receive((holding) => holding.requests(name), signal) ?? [];
+    const ended = (held) => officeOf(held)?.ended ?? AbortSignal.abort();
     // Reading `held.signal` looks at the clock, which a tab that was busy or asleep needs.
     const untilEnded = (held, signal) =>
       checkOnRead(anySignal(signal, held.signal, ended(held)), () => held.signal.aborted);
@@ -399,10 +397,10 @@ class Election extends Handle {
     return this.#server.serve(handler, this.#read("serve", options, "value ttl concurrent onLead work signal"));
   }
 
-  async #campaign(value, options) {
+  async #campaign(value, options, serves = false) {
     const [item, checked] = [encode(value), this.#read("campaign", options, `steal ${HELD}`)];
     this.#tab.hasCampaigned = true;
-    const prepare = (core, timeout) => core.campaign(this.#name, item, timeout, checked.steal ?? false);
+    const prepare = (core, timeout) => core.campaign(this.#name, item, timeout, checked.steal ?? false, serves);
     const take = fromCluster(this.#tab, checked, prepare);
     const what = named("leadership of", this.#name);
     const wait = (signal) => hold(this.#tab, take, { ...checked, signal, what, value: item });
@@ -423,10 +421,8 @@ class Election extends Handle {
 
   async call(request, options) {
     const [checked, item, tab] = [this.#read("call", options, `retry ${TIMED}`), encode(request), this.#tab];
-    const ask = (name, { timeout, signal }) => tab.request((core) => core.callLeader(name, item, timeout), signal);
-    const timedOut = () => tab.timedOut();
-    const attempt = (timeout) => askLeader(this.#cluster, this.#name, ask, { ...checked, timeout }, timedOut);
-    return callLeader(attempt, checked);
+    const ask = (timeout) => tab.request((core) => core.callLeader(this.#name, item, timeout), checked.signal);
+    return callLeader(ask, checked);
   }
 
   observe(options) {

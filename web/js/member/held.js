@@ -188,9 +188,14 @@ export class Owner {
 
   #messages({ signal }) {
     if (this.outlivesTab) throw invalid("a session with a TTL cannot receive messages");
+    return this.receive((holding) => holding.messages(), signal);
+  }
+
+  /** The messages of a stream that `begin` opens on the holding. */
+  receive(begin, signal) {
     this.#usesSession = true;
     if (!this.#holding) return new Iteration(async () => {});
-    return messages(this.#tab, this.session, () => this.#holding.messages(), signal);
+    return messages(this.#tab, this.session, () => begin(this.#holding), signal);
   }
 
   /** Tells the holder, and only then releases it. */

@@ -4,7 +4,7 @@ import { clock } from "../common/clock.js";
 import { encode } from "../common/encode.js";
 import { PaxosError, invalid } from "../common/errors.js";
 import { Guess } from "../common/guess.js";
-import { nameOfKey } from "../common/keys.js";
+import { nameOfKey, namingKey } from "../common/keys.js";
 import { keepingTurn } from "../common/slow_update.js";
 import { mustReturn, queuesOf, updateInTurn } from "../common/update.js";
 import { onAbort, unlessAborted } from "../common/waiting.js";
@@ -27,7 +27,7 @@ export function swap(tab, key, { generation, revision = 0 }, value, { bucket, ti
   const item = encode(value);
   const run = (/** @type {number} */ timeout) =>
     timed(tab, { timeout, signal }, (core, left) => core.swap(bucket, key, generation, revision, item, expiry, left));
-  return tab.admit(key, item, run, { timeout, signal });
+  return namingKey(key, tab.admit(key, item, run, { timeout, signal }), signal);
 }
 
 /**

@@ -120,7 +120,7 @@ impl TabsBuilder {
         let (mut joining, timer) = (CancelOnDrop(Some(tab.clone())), BrowserTimer::new());
         match select(pin!(script::settle(tab.join())), pin!(timer.sleep(self.timeout))).await {
             Either::Left((joined, _)) => joined?,
-            Either::Right(_) => return Err(Error::Timeout { effect: Effect::None }),
+            Either::Right(_) => return Err(Error::timeout(Effect::None)),
         };
         let cluster = observer.cluster.get().ok_or(Error::Closed)?;
         joining.0 = None;

@@ -10,7 +10,8 @@ use super::listing::{Keys, Listed};
 use super::sliding::free_session;
 use crate::api::Cluster;
 use crate::api::call::{BoxFuture, Call, Caller, Limit, bucket_method, timeout_method};
-use crate::types::{Bucket, Effect, Error};
+use crate::codec::Reader;
+use crate::types::{Bucket, Error};
 
 /// The number of erases in flight.
 const CONCURRENCY: usize = 64;
@@ -18,7 +19,7 @@ const CONCURRENCY: usize = 64;
 impl Cluster {
     /// Erases the string keys that start with `prefix`, except for those that are not erasable.
     ///
-    /// This is a [consistent](Keys::consistent) listing and an erase of each key, so it is **not atomic**: a key that
+    /// This is a listing and an erase of each key, so it is **not atomic**: a key that
     /// is created meanwhile may remain. After an error some keys may be erased, and a repeat erases the rest.
     /// It finishes even if writers keep adding keys.
     ///
@@ -93,9 +94,9 @@ impl ErasePrefix {
         };
         let call = self.caller.begin();
         let caller = Caller { cluster: call.cluster.clone(), limit: Limit::Until(call.due) };
-        let keys = Keys::new(caller, &self.prefix).bucket(bucket.name()).consistent();
+        let keys = Keys::new(caller, &self.prefix).bucket(bucket.name());
         let erases = keys.enumerate().map(move |(earlier, listed)| {
-            erase(call.clone(), if earlier == 0 { listed } else { listed.map_err(after_others) })
+            erase(call.clone(), if earlier == 0 { listed } else { listed.map_err(Error::after_write) })
         });
         erases.buffered(CONCURRENCY).boxed()
     }
@@ -103,19 +104,15 @@ impl ErasePrefix {
 
 async fn erase(call: Call, listed: Result<Listed, Error>) -> Result<Erasure, Error> {
     let Listed { key, found } = listed?;
-    let key = key.decode()?;
+    // Decoding it with serde would add to the browser package.
+    let key = Reader::new(key.cbor())
+        .text()
+        .map_err(|_| Error::invalid("a listed key is not a string"))?
+        .to_owned();
     let Ok(latch) = latch_of(&found) else { return Ok(Erasure::Permanent(key)) };
-    call.end(latch).await.map_err(after_others)?;
+    call.end(latch).await.map_err(Error::after_write)?;
     free_session(&call, &found).await;
     Ok(Erasure::Erased(key))
-}
-
-/// Other keys may have been erased, so the error must not promise that the call had no effect.
-fn after_others(error: Error) -> Error {
-    match error {
-        Error::Overloaded { .. } => Error::Timeout { effect: Effect::Unknown },
-        other => other.with_effect(Effect::Unknown),
-    }
 }
 
 impl IntoFuture for ErasePrefix {

@@ -11,7 +11,7 @@ use paxoskv_support::virtual_time::{Begun, World, test};
 const SECOND: Duration = Duration::from_secs(1);
 const TTL: Duration = Duration::from_secs(60);
 
-/// The keys of `web/js/member/ttl_leaders.js`.
+/// JavaScript members of 0.1.2 use these keys.
 const MARKS: &str = "paxoskv.serve";
 const FIRST_MAILBOX: &str = "paxoskv.serve/0/chief";
 
@@ -116,18 +116,18 @@ fn draining_leader_answers_its_request_and_takes_no_more() {
 }
 
 #[test]
-fn answers_the_steps_of_a_javascript_caller() {
+fn answers_a_javascript_caller_of_the_previous_release() {
     let (mut world, [one, _two, _three], app) = world();
     let leadership = lead(&mut world, &app);
-    let refusal = world.run(one.election("chief").call(20).without_mailbox()).unwrap_err();
+    let refusal = world.run(one.call(leadership.session().id(), 20)).unwrap_err();
     assert!(refusal.to_string().contains("TTL session"), "{refusal}");
     assert_eq!(world.run(one.get("chief").bucket(MARKS)).unwrap().unwrap().value(), Ok(true));
-    let call = world.begin(one.election(FIRST_MAILBOX).call(20).without_mailbox());
+    let call = world.begin(one.election(FIRST_MAILBOX).call(20));
     answer(&mut world, leadership.messages(), &call);
 }
 
 #[test]
-fn calls_a_leader_that_takes_the_steps_of_javascript() {
+fn calls_a_javascript_leader_of_the_previous_release() {
     let (mut world, [one, _two, _three], app) = world();
     world.run(app.put("chief", true).bucket(MARKS)).unwrap();
     let _leadership = world.run(app.election("chief").campaign(&()).ttl(TTL)).unwrap();
