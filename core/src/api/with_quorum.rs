@@ -79,14 +79,14 @@ fn poll_seat(cluster: Cluster) -> impl Stream<Item = bool> {
         loop {
             cluster.shared.sleep_until(next).await.ok()?;
             let sent = cluster.shared.published.now();
-            let status = cluster.status().timeout(timeout).await;
+            let reply = cluster.reaches_quorum(timeout).await;
             let now = cluster.shared.published.now();
             if Rules::of_thread().timeouts_follow_pace() {
                 timeout = now.saturating_sub(sent).saturating_mul(2).clamp(POLL_TIMEOUT, MAX_POLL_TIMEOUT);
             }
             next = now.saturating_add(POLL_INTERVAL);
-            match status {
-                Ok(status) => return Some((status.quorum, (cluster, next, timeout))),
+            match reply {
+                Ok(has_quorum) => return Some((has_quorum, (cluster, next, timeout))),
                 Err(Error::NoQuorum { .. }) => return Some((false, (cluster, next, timeout))),
                 Err(_) => {}
             }

@@ -23,10 +23,10 @@ impl Partner {
 }
 
 impl Call {
-    /// Runs an operation that describes a node at the instance's own seat. Returns `None` if there is none, or it
+    /// Runs an operation that describes a node at the instance's other node. Returns `None` if there is none, or it
     /// stops meanwhile. The observer would send the operation to any seat.
-    pub(super) async fn at_own_seat(&self, op: Op) -> Option<Outcome> {
-        let cluster = self.cluster.own_seat()?;
+    pub(super) async fn at(&self, partner: Option<Cluster>, op: Op) -> Option<Outcome> {
+        let cluster = partner?;
         // Each node has its own clock.
         let left = self.due.at().map_or(Duration::MAX, |due| due.saturating_sub(self.cluster.now()));
         Caller { cluster, limit: Limit::Within(left) }.begin().run_boxed(op).await.ok()
@@ -43,13 +43,17 @@ impl Cluster {
         self.shared.partner.get().is_some()
     }
 
-    /// For an instance's observer, returns the instance's other node while that holds a seat. This is not a stable API.
+    /// For an instance's observer, returns the instance's other node while that runs. This is not a stable API.
     #[doc(hidden)]
-    pub fn own_seat(&self) -> Option<Self> {
+    pub fn partner(&self) -> Option<Self> {
         let shared = self.shared.partner.get().as_ref()?.upgrade()?;
-        let node = Self { shared, user: self.user };
-        let status = node.statuses().next().now_or_never().flatten()?;
-        (status.seats_store(node.store()) && !self.shared.commands.is_closed()).then_some(node)
+        (!self.shared.commands.is_closed()).then_some(Self { shared, user: self.user })
+    }
+
+    /// That node, while it holds a seat.
+    pub(super) fn own_seat(&self) -> Option<Self> {
+        let node = self.partner()?;
+        node.statuses().next().now_or_never().flatten()?.seats_store(node.store()).then_some(node)
     }
 
     /// `None` once the node has stopped.

@@ -9,7 +9,7 @@ use futures::Stream;
 use futures::channel::oneshot;
 
 use crate::api::Cluster;
-use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method, unexpected};
+use crate::api::call::{BoxFuture, Call, Caller, Limit, due_method, timeout_method, unexpected};
 use crate::codec::{Wire, decode};
 use crate::driver::{Command, Waiting};
 use crate::types::{ClusterId, Error, Health, SeatState, Status, StoreId, Usage};
@@ -32,15 +32,11 @@ impl IntoFuture for StatusCall {
     fn into_future(self) -> Self::IntoFuture {
         Box::pin(async move {
             let call = self.caller.begin();
-            if let Some(Outcome::Status { status }) = call.at_own_seat(Op::Status {}).await {
+            if let Some(Outcome::Status { status }) = call.at(call.cluster.own_seat(), Op::Status {}).await {
                 return Ok(status);
             }
-            let is_instance = call.cluster.is_paired();
-            match call.run_boxed(Op::Status {}).await? {
-                Outcome::Status { status } if is_instance => Ok(without_own_seat(status)),
-                Outcome::Status { status } => Ok(status),
-                other => Err(unexpected(&other)),
-            }
+            let status = call.status_of_any_seat().await?;
+            Ok(if call.cluster.is_paired() { without_own_seat(status) } else { status })
         })
     }
 }
@@ -60,6 +56,14 @@ impl Cluster {
     pub async fn own_status(&self, timeout: Duration) -> Result<Status, Error> {
         let status = self.status().timeout(timeout).await?;
         Ok(if self.shared.has_seat || self.is_paired() { status } else { without_own_seat(status) })
+    }
+
+    /// Whether the seat that serves this node's calls has a quorum. For an instance, that need not be its own. This is
+    /// not a stable API.
+    #[doc(hidden)]
+    pub async fn reaches_quorum(&self, timeout: Duration) -> Result<bool, Error> {
+        let call = Caller { limit: Limit::Within(timeout), ..self.caller() }.begin();
+        Ok(call.status_of_any_seat().await?.quorum)
     }
 
     /// Returns the cluster's ID, once this node knows it. Each bootstrap and each restore creates a new one.
@@ -108,13 +112,23 @@ impl Cluster {
 }
 
 impl Call {
+    async fn status_of_any_seat(&self) -> Result<Status, Error> {
+        match self.clone().run_boxed(Op::Status {}).await? {
+            Outcome::Status { status } => Ok(status),
+            other => Err(unexpected(&other)),
+        }
+    }
+
     /// Requests one seat's report. Those that accompany a status come from the same seat.
     pub(crate) async fn report<T: Wire>(&self, report: Report) -> Result<T, Error> {
-        let is_about_node =
-            matches!(report, Report::Usage | Report::Findings | Report::Health { .. } | Report::Releases);
+        let own = match report {
+            // A spare has a disk too.
+            Report::Health { .. } => self.cluster.partner(),
+            Report::Usage | Report::Findings | Report::Releases => self.cluster.own_seat(),
+            _ => None,
+        };
         let op = Op::Report { report };
-        let own = if is_about_node { self.at_own_seat(op.clone()).await } else { None };
-        let outcome = match own {
+        let outcome = match self.at(own, op.clone()).await {
             Some(outcome) => outcome,
             None => self.clone().run_boxed(op).await?,
         };

@@ -54,7 +54,7 @@ pub(super) async fn check(State(served): State<Served>, rights: Rights) -> Resul
         cluster.findings(TIMEOUT),
     );
     // An instance's links and lag are those of its node with the store.
-    let counters = cluster.own_seat().as_ref().unwrap_or(cluster).counters();
+    let counters = cluster.partner().as_ref().unwrap_or(cluster).counters();
     let releases = releases.unwrap_or_default();
     let health = health.ok().and_then(Result::ok);
 

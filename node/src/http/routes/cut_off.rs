@@ -28,5 +28,5 @@ pub(super) async fn until_cut_off(cluster: &Cluster) -> Problem {
 
 /// Whether this node can serve a request now.
 pub(super) async fn has_quorum(cluster: &Cluster) -> bool {
-    cluster.status().timeout(PATIENCE).await.is_ok_and(|status| status.quorum)
+    cluster.reaches_quorum(PATIENCE).await == Ok(true)
 }
