@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::io;
 
+use paxoskv::codec::Escaped;
 use paxoskv::json::ordered::{Json, object};
 #[cfg(feature = "libp2p")]
 use paxoskv::libp2p::SetupError;
@@ -88,7 +89,7 @@ impl Failure {
             Exit::Conflict => "conflict",
             _ => "error",
         };
-        let message = redact_credentials(&self.message.replace('\n', " "));
+        let message = Escaped(&redact_credentials(&self.message)).to_string();
         if as_json {
             let mut line = object!({ "error": message, "code": self.code, "status": self.exit as i32 });
             if !warnings.is_empty() {
@@ -169,14 +170,25 @@ fn redact(text: &str, prefix: &str, least: usize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use paxoskv::types::Subject;
+
     use super::*;
 
     #[test]
     fn maps_errors_to_exit_statuses() {
         let effect = paxoskv::Effect::Unknown;
         for (error, exit) in [
-            (Error::NoQuorum { connected: 1, quorum: 2, cluster_size: 3, effect }, Exit::Unavailable),
-            (Error::Timeout { effect }, Exit::Unavailable),
+            (
+                Error::NoQuorum {
+                    connected: 1,
+                    quorum: 2,
+                    cluster_size: 3,
+                    effect,
+                    subject: Subject::default(),
+                },
+                Exit::Unavailable,
+            ),
+            (Error::timeout(effect), Exit::Unavailable),
             (Error::LeaseEnded, Exit::LeaseEnded),
             (Error::TooLarge { what: "key".into(), size: 2, limit: 1 }, Exit::Usage),
             (Error::invalid("no"), Exit::Usage),
@@ -201,8 +213,8 @@ mod tests {
     #[test]
     fn formats_one_line_of_text_or_json() {
         let failure = Failure::new(Exit::Absent, "\"k\"\nhas no value");
-        assert_eq!(failure.line(false, &[]).as_deref(), Some("absent: \"k\" has no value"));
-        let json = r#"{"error":"\"k\" has no value","code":"Absent","status":3}"#;
+        assert_eq!(failure.line(false, &[]).as_deref(), Some(r#"absent: "k"\nhas no value"#));
+        let json = r#"{"error":"\"k\"\\nhas no value","code":"Absent","status":3}"#;
         assert_eq!(failure.line(true, &[]).as_deref(), Some(json));
         assert_eq!(Failure::new(Exit::Done, "").line(true, &[]), None);
     }

@@ -114,7 +114,7 @@ pub use types::{
     Ballot, Bootstrap, Bucket, CallId, ClusterId, Counters, Effect, Entry, Epoch, Error, Generation, Grant,
     Incarnation, Key, KeyId, KeyVersion, Lease, Loss, NextRoster, NodeId, Opening, Register, RequestId,
     Roster, Round, SavedKey, Seat, SeatRelease, SeatState, SeatStatus, Seated, Seats, SessionId, SessionInfo,
-    SessionState, Stamp, Status, StoreId, SwapId, Usage, Value, quorum,
+    SessionState, Stamp, Status, StoreId, Subject, SwapId, Usage, Value, quorum,
 };
 #[doc(hidden)]
 pub use types::{Comparison, Finding, Health, Manager, Severity};

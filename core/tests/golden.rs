@@ -167,7 +167,7 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("response ended", respond(Outcome::Ended {})),
         ("response keys", respond(Outcome::Keys { items: vec![listed], more: false })),
         ("response status", respond(Outcome::Status { status })),
-        ("response failed", respond(Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } })),
+        ("response failed", respond(Outcome::Failed { error: Error::timeout(Effect::Unknown) })),
         ("response moved", respond(Outcome::Moved { generation })),
         ("response changes", respond(Outcome::Changes { cursor, items: vec![change], more: false })),
         ("response backup", respond(Outcome::Backup { number: 7, keys: vec![saved], more: false })),

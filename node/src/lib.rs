@@ -141,7 +141,7 @@ pub mod calls {
 pub mod types {
     pub use paxoskv_core::{
         Bucket, BucketKind, Entry, EraseReport, Erasure, Expiry, Incarnation, KeyId, Lease, Loss, Malformed,
-        NodeId, Opening, RequestId, SessionId, SessionInfo, SessionState, Stamp, SwapId, Watched,
+        NodeId, Opening, RequestId, SessionId, SessionInfo, SessionState, Stamp, Subject, SwapId, Watched,
     };
     #[cfg(feature = "_native")]
     pub use paxoskv_links::BadSecret;

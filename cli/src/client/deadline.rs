@@ -41,7 +41,7 @@ impl Deadline {
     pub(crate) async fn limit<T>(self, step: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
         match self.0 {
             Some(at) => {
-                let late = |_| Err(Error::Timeout { effect: Effect::None }.into());
+                let late = |_| Err(Error::timeout(Effect::None).into());
                 timeout_at(at, step).await.unwrap_or_else(late)
             }
             None => step.await,

@@ -49,7 +49,7 @@ pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Res
     let done = tokio::select! {
         done = operation::run(node.cluster(), &operation, input, deadline) => match done {
             // The watch timed out before it connected to a seat.
-            Ok(()) if unconnected.get() => Err(Error::Timeout { effect: Effect::None }.into()),
+            Ok(()) if unconnected.get() => Err(Error::timeout(Effect::None).into()),
             done => done,
         },
         refused = node.cluster().refused() => Err(refused.into()),

@@ -66,7 +66,7 @@ pub(super) async fn run(cluster: &Cluster, args: &UpdateArgs, deadline: Deadline
 /// An update with an unknown outcome is not safe to repeat.
 fn failure(error: Error, key: &str) -> Failure {
     let cause = match error {
-        Error::Timeout { effect: Effect::Unknown } => "timed out",
+        Error::Timeout { effect: Effect::Unknown, .. } => "timed out",
         Error::NoQuorum { effect: Effect::Unknown, .. } => "no quorum",
         _ => return write_failure(error, key),
     };

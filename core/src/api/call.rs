@@ -13,7 +13,7 @@ use super::Cluster;
 use super::found::{Found, State};
 use crate::driver::{Command, Deadline};
 use crate::replica::MAX_HEAD_START;
-use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, Lease, SwapId};
+use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, Lease, Subject, SwapId};
 use crate::wire::{Op, Outcome, Version};
 
 /// The future of a call. Boxed to avoid duplicating its code in every caller.
@@ -152,6 +152,15 @@ pub(super) struct Target {
 impl Target {
     pub(super) fn new(key: Result<Key, Error>) -> Self {
         Self { bucket: Ok(Bucket::default()), key }
+    }
+
+    /// Returns a function that names this key in a call's error.
+    pub(super) fn naming(&self) -> impl FnOnce(Error) -> Error + use<> {
+        let id = self.bucket.as_ref().ok().cloned().zip(self.key.as_ref().ok().cloned());
+        move |error| match id {
+            Some((bucket, key)) => error.about(|| Subject::of(&KeyId::new(bucket, key))),
+            None => error,
+        }
     }
 }
 
@@ -318,7 +327,7 @@ pub(super) fn check_size(what: &str, size: usize, limit: usize) -> Result<(), Er
 pub(super) fn unexpected(outcome: &Outcome) -> Error {
     // Formatting the whole outcome would add the `Debug` code of every message to the browser build.
     let what = match outcome {
-        Outcome::Forgotten {} => return Error::Timeout { effect: Effect::Unknown },
+        Outcome::Forgotten {} => return Error::timeout(Effect::Unknown),
         Outcome::Failed { error } => error.code(),
         _ => "wrong response type",
     };

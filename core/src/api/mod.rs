@@ -25,7 +25,6 @@ mod bucket;
 mod builder;
 pub(crate) mod call;
 mod drain;
-mod fallback;
 mod found;
 mod keys;
 mod lock_counters;
@@ -170,8 +169,6 @@ pub use with_quorum::{Watched, WithQuorum};
 #[derive(Clone)]
 pub struct Cluster {
     shared: Arc<Shared>,
-    /// Receives the warnings of fallbacks, instead of the log.
-    warn: Option<fn(&str)>,
     user: User,
 }
 
@@ -198,7 +195,7 @@ pub(crate) struct Shared {
     claims: drain::Claims,
     known: Known,
     key_warnings: KeyWarnings,
-    logged: fallback::Logged,
+    partner: admin::instance::Partner,
     #[cfg(feature = "admission")]
     admission: admission::Host,
 }
@@ -243,11 +240,11 @@ impl Cluster {
             claims: drain::Claims::default(),
             known: Known::default(),
             key_warnings: KeyWarnings::default(),
-            logged: fallback::Logged::default(),
+            partner: admin::instance::Partner::default(),
             #[cfg(feature = "admission")]
             admission: admission::Host::new(),
         };
-        (Self { shared: Arc::new(shared), warn: None, user: User::Application }, inbox)
+        (Self { shared: Arc::new(shared), user: User::Application }, inbox)
     }
 
     /// Returns the cluster name that this node was built with, which is empty after [`Builder::any_cluster`].
@@ -365,7 +362,7 @@ impl Cluster {
 
     /// Watches the string keys that start with `prefix`, or every key in the bucket if it is empty.
     ///
-    /// The stream first yields the current values that one seat has learned, then changes as the seat learns them. Each
+    /// The stream waits for a quorum and yields the current values, then changes as one seat learns them. Each
     /// key's states arrive in order, and the latest is never missed. So a map built from the stream converges to the
     /// store and never goes backwards. [`watch_map`](Self::watch_map) keeps such a map. To keep your own for a later
     /// stream, see [`WatchPrefix::resume`].
@@ -373,21 +370,28 @@ impl Cluster {
         WatchPrefix::new(self.caller().waiting(), prefix)
     }
 
+    /// Not part of the API: also passes warnings about slow sessions and the disk to `warn`, for hosts without a log.
+    #[doc(hidden)]
+    pub fn warn_with(&self, warn: fn(&str)) {
+        self.shared.published.warn_with(warn);
+    }
+
     /// Lists the string keys that start with `prefix`, or every key in the bucket if it is empty.
     ///
-    /// The listing includes every write that was acknowledged before it was first polled. Without a quorum it is
-    /// [stale](Keys::is_stale) instead, and logs a warning, unless it is [`consistent`](Keys::consistent). It is not a
-    /// snapshot: concurrent writes may or may not appear. Strings sort by length first, then by their bytes.
+    /// The listing includes every write that was acknowledged before it was first polled. Without a quorum it waits,
+    /// like a get, unless it is [`local`](Keys::local). It is not a snapshot: concurrent writes may or may not appear.
+    /// Strings sort by length first, then by their bytes.
     pub fn keys(&self, prefix: &str) -> Keys {
         Keys::new(self.caller(), prefix)
     }
 
-    /// Streams a consistent snapshot of all buckets, with values and fencing tokens, except keys with a TTL or a session.
+    /// Streams a consistent snapshot of all buckets, with values and fencing tokens.
     ///
     /// Writes pause for a few round trips, whatever the size of the store. A seat serves up to eight snapshots, and may
     /// discard one whose keys change much faster than they are read.
     ///
-    /// Entries attached to sessions are omitted: their keys are saved as vacant, with a higher next token.
+    /// Locks and the keys of clients' sessions are saved as vacant, with a higher next token. A key with a [TTL](Put::ttl)
+    /// is kept, and has a second record in the bucket `$session`.
     ///
     /// # Examples
     ///
@@ -412,7 +416,8 @@ impl Cluster {
     /// ```
     ///
     /// # Errors
-    /// The stream yields [`Error::Refused`] if the seat no longer has the snapshot.
+    /// The stream yields [`Error::Refused`] if the seat no longer has the snapshot, or runs 0.1.2 and would leave out a
+    /// key with a TTL.
     pub fn backup(&self) -> Backup {
         Backup::new(self.caller())
     }
@@ -437,7 +442,8 @@ impl Cluster {
         DropBucket { caller: self.caller(), bucket: Bucket::new(name) }
     }
 
-    /// Fetches the cluster's status as this seat sees it. An observer asks a seat for its view.
+    /// Fetches the cluster's status as this seat sees it. An observer asks a seat for its view. An instance with `peers`
+    /// asks its own seat, and marks none as its own if it has none.
     pub fn status(&self) -> StatusCall {
         StatusCall { caller: self.caller() }
     }

@@ -33,6 +33,7 @@
 //! ```
 // See `docs/internals/formats.md`.
 
+mod brief;
 mod canonical;
 mod decoder;
 mod encoding;
@@ -48,15 +49,17 @@ mod typed;
 mod typed_array;
 mod writer;
 
+pub(crate) use brief::display;
 pub(crate) use canonical::{canonical, is_canonical, skip, well_formed};
 pub(crate) use decoder::Form;
 pub(crate) use encoding::{Wire, decode, encode, wire_enum, wire_struct};
 pub use head::Head;
 pub use hex::Hex;
 pub(crate) use json_keys::with_keys_as_in;
-pub(crate) use quoted::Quoted;
+#[doc(hidden)]
+pub use quoted::{Escaped, Quoted};
 pub(crate) use readable::Readable;
 pub use reader::{MAX_DEPTH, Malformed, Reader};
 pub(crate) use sink::Sink;
-pub(crate) use typed::{deserialize, display};
+pub(crate) use typed::deserialize;
 pub use writer::Writer;

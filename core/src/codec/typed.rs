@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde_path_to_error::Path;
 
 use super::decoder::{Decoder, Form};
-use super::{Head, Hex, Malformed, Reader, typed_array};
+use super::{Head, Malformed, Reader, typed_array};
 
 /// Decodes one data item, which Rust would write in the `usual` form. The error names the type, field and problem.
 pub(crate) fn deserialize<T: DeserializeOwned>(cbor: &[u8], usual: Form) -> Result<T, String> {
@@ -61,11 +61,6 @@ fn describe_json(path: &Path, error: &serde_json::Error) -> String {
 
 fn describe(path: &Path, why: &str) -> String {
     if path.iter().next().is_some() { format!("at {path}: {why}") } else { why.to_owned() }
-}
-
-/// Formats a data item for an error message.
-pub(crate) fn display(cbor: &[u8]) -> String {
-    Json::of(cbor, 0).map_or_else(|_| Hex(cbor).to_string(), |json| json.text)
 }
 
 /// A data item as one line of JSON. Tags are skipped, bytes and typed arrays become arrays, whole floats integers.

@@ -94,8 +94,8 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let only_joins = self.setup.seat.is_some() && self.setup.cluster_size.is_none();
         // Tokio runs a woken driver before the other callers, each of which would then get a frame of its own.
         let gathers_calls = self.setup.seat.is_none();
-        let has_weak_secret = self.transport.has_weak_secret();
-        let mut replica = load(self.setup, self.manager, has_weak_secret, &mut self.storage).await?;
+        let is_weak = self.transport.has_weak_secret();
+        let mut replica = load(self.setup, self.manager, is_weak, &mut self.storage).await?;
         if self.keeps_session_times {
             replica.keep_session_times();
         }
@@ -110,8 +110,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let mut node =
             Running::new(replica, self.transport, &self.timer, self.published, self.survey, self.after_epoch);
         let (mut storage, mut sources) = (Some(self.storage), Sources::default());
-        let mut applying = pin!(Fuse::terminated());
-        let mut sleeping = pin!(Fuse::terminated());
+        let (mut applying, mut sleeping) = (pin!(Fuse::terminated()), pin!(Fuse::terminated()));
         let (mut sleeping_until, mut slow_cycles) = (Duration::ZERO, SlowCycles::default());
         node.handle(Input::Tick);
         loop {

@@ -346,7 +346,7 @@ impl Published {
     /// Returns the error for a timed-out call, based on the latest status.
     pub(super) fn timed_out(&self) -> Error {
         let state = self.state();
-        state.status.as_ref().map_or(Error::Timeout { effect: Effect::None }, Status::timed_out)
+        state.status.as_ref().map_or(Error::timeout(Effect::None), Status::timed_out)
     }
 
     fn change(&self, topic: Option<Topic>, change: impl FnOnce(&mut State)) {

@@ -13,9 +13,9 @@ use sha2::{Digest, Sha256};
 
 use crate::api::call::{BoxFuture, Call, Caller, timeout_method};
 use crate::api::{Cluster, Put, Session};
-use crate::codec::Hex;
+use crate::codec::{Hex, Quoted};
 use crate::sorted::Set;
-use crate::types::{BARRIER_OPEN, BARRIERS, Effect, Error, Generation, SessionId, Value};
+use crate::types::{BARRIER_OPEN, BARRIERS, Effect, Error, Generation, SessionId, Subject, Value};
 
 /// The maximum number of parties.
 const PARTIES: u32 = 4_096;
@@ -119,6 +119,7 @@ impl IntoFuture for BarrierWait {
                 ));
             }
             let prefix = format!("{PREFIX}{}/", Hex(&Sha256::digest(&name)[..16]));
+            let subject = format!("barrier {}", Quoted(&name));
             let party = Party {
                 call: self.caller.begin(),
                 permanent: opening(&(name + "/")),
@@ -126,7 +127,7 @@ impl IntoFuture for BarrierWait {
                 parties,
                 expiry,
             };
-            party.run().await.map_err(|error| error.with_effect(Effect::None))
+            party.run().await.map_err(|error| error.with_effect(Effect::None).about(|| Subject::new(subject)))
         })
     }
 }
@@ -230,7 +231,7 @@ impl Party {
     /// The sessions that have slots. A late copy of a put can give a session a second slot.
     async fn present(&self) -> Result<Set<SessionId>, Error> {
         let mut sessions = Set::new();
-        let mut keys = self.call.cluster.keys(&self.prefix).library(NAMES).due(self.call.due).consistent();
+        let mut keys = self.call.cluster.keys(&self.prefix).library(NAMES).due(self.call.due);
         while let Some(slot) = keys.try_next().await? {
             if let Some(owner) = slot.found.owner() {
                 sessions.insert(owner);

@@ -227,7 +227,7 @@ impl Lock {
             self.tenure.line_up(&call, &claim);
             let (call, tenure) = (&call, &self.tenure);
             let own = Request { call, tenure, name: &self.name, holder, max_holders, otherwise };
-            request(call, tenure, claim, otherwise, pin!(own.acquire())).await
+            request(call, tenure, (LOCKS, &self.name), otherwise, pin!(own.acquire())).await
         })
     }
 

@@ -48,6 +48,7 @@ mod marked;
 mod name;
 mod release;
 mod request;
+mod rivals;
 mod stealing;
 mod taking;
 mod tenure;

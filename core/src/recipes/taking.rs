@@ -5,15 +5,16 @@ use std::pin::{Pin, pin};
 use std::sync::PoisonError;
 use std::task::Poll;
 
-use futures::StreamExt;
 use futures::future::{Either, select};
+use futures::{StreamExt, TryFutureExt};
 
 use super::holding::{Holding, Opened, Try, wait_for};
+use super::rivals;
 use super::stealing::Thief;
 use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Found, Put};
-use crate::types::{Bucket, Effect, Error, Key, KeyId, LOCKS, Value};
+use crate::types::{Bucket, Effect, Error, Key, KeyId, LOCKS, Subject, Value};
 use crate::wire::{Op, Turn};
 
 /// What to do if someone else holds the lock.
@@ -27,11 +28,29 @@ pub enum Otherwise {
     Steal,
 }
 
-/// Runs the `attempts` of a request for `claim`, and sets the effect of their failure.
+/// Runs the `attempts` of a request for the claim `name` in a system bucket. A timeout names the claim and its holders.
 pub(super) async fn request(
     call: &Call,
     tenure: &Tenure,
-    claim: KeyId,
+    (bucket, name): (&'static str, &str),
+    otherwise: Otherwise,
+    attempts: Pin<&mut (dyn Future<Output = Result<Option<Holding>, Error>> + Send)>,
+) -> Result<Option<Holding>, Error> {
+    let claim = KeyId::new(Bucket::system(bucket), Key::new(name)?);
+    let naming = |error: Error| error.about(|| Subject::of(&claim));
+    let request = pin!(announce_and_try(call, tenure, &claim, otherwise, attempts).map_err(naming));
+    // The timeout of a remote client's request is no error.
+    match otherwise == Otherwise::Wait && !tenure.is_delegated {
+        true => rivals::name_on_timeout(call, (bucket, name), request).await,
+        false => request.await,
+    }
+}
+
+/// Runs the `attempts`, and sets the effect of their failure.
+async fn announce_and_try(
+    call: &Call,
+    tenure: &Tenure,
+    claim: &KeyId,
     otherwise: Otherwise,
     attempts: Pin<&mut (dyn Future<Output = Result<Option<Holding>, Error>> + Send)>,
 ) -> Result<Option<Holding>, Error> {
@@ -48,7 +67,7 @@ pub(super) async fn request(
             return Ok(None);
         }
     }
-    let Some(announced) = tenure.announce(call, &claim).await.map_err(harmless)? else {
+    let Some(announced) = tenure.announce(call, claim).await.map_err(harmless)? else {
         return Ok(attempts.await.map_err(harmless)?.map(Holding::granted));
     };
     let error = match attempts.await {
@@ -60,7 +79,7 @@ pub(super) async fn request(
     };
     let effect = announced.withdraw(call).await;
     // A copy of the put can still win until the withdrawal is chosen.
-    let error = error.or((effect != Effect::None).then_some(Error::Timeout { effect }));
+    let error = error.or((effect != Effect::None).then_some(Error::timeout(effect)));
     error.map_or(Ok(None), |error| Err(failed(error, effect)))
 }
 
@@ -89,7 +108,7 @@ pub(super) async fn request_key(
     tenure.line_up(&call, &claim);
     let attempts =
         pin!(async { take_in(bucket, &call, &tenure, key, put, otherwise).await.map(Try::granted) });
-    request(&call, &tenure, claim, otherwise, attempts).await
+    request(&call, &tenure, (bucket, &name), otherwise, attempts).await
 }
 
 /// Acquires a claim that consists of `key` in a system bucket, with `put`.

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use super::Subject;
+
 /// Whether a call that timed out may still have taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
@@ -33,7 +35,7 @@ impl fmt::Display for Effect {
 #[non_exhaustive]
 pub enum Error {
     /// The call timed out while fewer than a quorum of seats were up.
-    #[error("no quorum: {connected} of {cluster_size} seats are up, {quorum} are needed; {effect}")]
+    #[error("no quorum: {connected} of {cluster_size} seats are up, {quorum} are needed; {effect}{subject}")]
     NoQuorum {
         /// The number of seats that were up, including this node's.
         connected: u64,
@@ -43,14 +45,19 @@ pub enum Error {
         cluster_size: u64,
         /// Whether the call may still have taken effect.
         effect: Effect,
+        /// What the call was about.
+        subject: Subject,
     },
     /// The call timed out although a quorum of seats was up.
-    #[error("timed out: {effect}")]
+    #[error("timed out: {effect}{subject}")]
     Timeout {
         /// Whether the call may still have taken effect.
         effect: Effect,
+        /// What the call was about.
+        subject: Subject,
     },
-    /// A session or another lease has ended, so the entry is not in force. A write may have taken effect before that.
+    /// A session or another lease has ended, or a deadline has passed, so the entry is not in force.
+    /// A write may have taken effect before that.
     #[error(
         "the session has ended, or the entry was erased or has expired; a write may have taken effect before that, so \
          read the key before you repeat one"
@@ -152,6 +159,11 @@ impl Error {
         Self::InvalidArgument { why: why.into() }
     }
 
+    /// Creates an [`Error::Timeout`] without a subject.
+    pub fn timeout(effect: Effect) -> Self {
+        Self::Timeout { effect, subject: Subject::default() }
+    }
+
     /// Returns `true` for [`Error::Undecodable`].
     pub fn is_undecodable(&self) -> bool {
         matches!(self, Self::Undecodable { .. })
@@ -173,20 +185,38 @@ impl Error {
     pub(crate) fn timed_out(connected: u64, quorum: u64, cluster_size: u64) -> Self {
         let effect = Effect::Unknown;
         if connected >= quorum {
-            return Self::Timeout { effect };
+            return Self::timeout(effect);
         }
-        Self::NoQuorum { connected, quorum, cluster_size, effect }
+        Self::NoQuorum { connected, quorum, cluster_size, effect, subject: Subject::default() }
     }
 
     /// Sets the effect of a timeout. A `NoQuorum` whose figures show a quorum, as a seat may report, becomes `Timeout`.
     pub(crate) fn with_effect(self, effect: Effect) -> Self {
         match self {
-            Self::NoQuorum { connected, quorum, cluster_size, .. } if connected < quorum => {
-                Self::NoQuorum { connected, quorum, cluster_size, effect }
+            Self::NoQuorum { connected, quorum, cluster_size, subject, .. } if connected < quorum => {
+                Self::NoQuorum { connected, quorum, cluster_size, effect, subject }
             }
-            Self::NoQuorum { .. } | Self::Timeout { .. } => Self::Timeout { effect },
+            Self::NoQuorum { subject, .. } | Self::Timeout { subject, .. } => {
+                Self::Timeout { effect, subject }
+            }
             other => other,
         }
+    }
+
+    /// For the error of a step that follows a write, and so must not promise that the call has had no effect.
+    pub(crate) fn after_write(self) -> Self {
+        match self {
+            Self::Overloaded { .. } => Self::timeout(Effect::Unknown),
+            other => other.with_effect(Effect::Unknown),
+        }
+    }
+
+    /// Sets the subject of a timeout.
+    pub(crate) fn about(mut self, name: impl FnOnce() -> Subject) -> Self {
+        if let Self::NoQuorum { subject, .. } | Self::Timeout { subject, .. } = &mut self {
+            *subject = name();
+        }
+        self
     }
 
     /// Returns the error's code, which is the same in every language and API. [`Error::Removed`] has the code
@@ -223,7 +253,13 @@ mod tests {
                 assert_eq!(error.code() == "NoQuorum", connected < quorum, "{error}");
                 // The same holds for an error that a seat reports.
                 let effect = Effect::Unknown;
-                let reported = Error::NoQuorum { connected, quorum, cluster_size: size, effect };
+                let reported = Error::NoQuorum {
+                    connected,
+                    quorum,
+                    cluster_size: size,
+                    effect,
+                    subject: Subject::default(),
+                };
                 assert_eq!(reported.with_effect(effect), error);
             }
         }

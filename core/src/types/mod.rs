@@ -27,6 +27,7 @@ mod saved;
 mod session;
 mod status;
 mod store_status;
+mod subject;
 mod ttl;
 mod value;
 
@@ -66,6 +67,7 @@ pub use session::{Grant, Loss, SessionState};
 pub use status::{SeatState, SeatStatus, Status, Usage};
 pub use store_status::Gathered;
 pub(crate) use store_status::StoreStatus;
+pub use subject::Subject;
 pub use ttl::SessionInfo;
 pub(crate) use ttl::{INTENT_BUCKET, INTENT_PREFIX, TTLS};
 pub use value::{Entry, Stamp, Value};

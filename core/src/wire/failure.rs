@@ -4,7 +4,7 @@
 //! derives it from the operation.
 
 use crate::codec::{Malformed, Reader, Wire, Writer, wire_enum};
-use crate::types::{Effect, Error};
+use crate::types::{Effect, Error, Subject};
 
 enum Failure {
     NoQuorum { connected: u64, quorum: u64, cluster_size: u64 },
@@ -39,11 +39,11 @@ wire_enum!(Failure, "a kind of error" {
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         match error {
-            Error::NoQuorum { connected, quorum, cluster_size, effect: _ } => {
+            Error::NoQuorum { connected, quorum, cluster_size, .. } => {
                 Self::NoQuorum { connected, quorum, cluster_size }
             }
             // A seat reports a forgotten result as an outcome of its own.
-            Error::Timeout { effect: _ } | Error::Forgotten => Self::Timeout {},
+            Error::Timeout { .. } | Error::Forgotten => Self::Timeout {},
             Error::LeaseEnded => Self::LeaseEnded {},
             Error::TooLarge { what, size, limit } => Self::TooLarge { what, size, limit },
             Error::Closed => Self::Closed {},
@@ -66,9 +66,9 @@ impl From<Failure> for Error {
         let effect = Effect::Unknown;
         match failure {
             Failure::NoQuorum { connected, quorum, cluster_size } => {
-                Self::NoQuorum { connected, quorum, cluster_size, effect }
+                Self::NoQuorum { connected, quorum, cluster_size, effect, subject: Subject::default() }
             }
-            Failure::Timeout {} => Self::Timeout { effect },
+            Failure::Timeout {} => Self::timeout(effect),
             Failure::LeaseEnded {} => Self::LeaseEnded,
             Failure::TooLarge { what, size, limit } => Self::TooLarge { what, size, limit },
             Failure::Closed {} => Self::Closed,

@@ -1,7 +1,7 @@
 //! Responses for which the protocol has no outcome of their own, and the outcomes that it borrows for them.
 
 use super::Outcome;
-use crate::types::{Effect, Error, Generation};
+use crate::types::{Effect, Error, Generation, Subject};
 
 #[derive(Clone, Copy)]
 pub(crate) enum Signal {
@@ -17,7 +17,13 @@ impl From<Signal> for Outcome {
             Signal::SendAgain => Self::Moved { generation: Generation(0) },
             // The handle reports this as a timeout.
             Signal::RefusedButMayWin => Self::Failed {
-                error: Error::NoQuorum { connected: 0, quorum: 0, cluster_size: 0, effect: Effect::Unknown },
+                error: Error::NoQuorum {
+                    connected: 0,
+                    quorum: 0,
+                    cluster_size: 0,
+                    effect: Effect::Unknown,
+                    subject: Subject::default(),
+                },
             },
         }
     }

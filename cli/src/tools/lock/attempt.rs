@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use paxoskv::types::Subject;
 use paxoskv::{Cluster, Effect, Error};
 use tokio::time::{Instant, sleep};
 
@@ -31,7 +32,13 @@ pub(super) async fn unavailable(cluster: &Cluster, addresses: &[String]) -> Erro
             {
                 let (connected, cluster_size) = (status.up() as u64, u64::from(status.cluster_size));
                 let (quorum, effect) = (cluster_size / 2 + 1, Effect::Unknown);
-                return Error::NoQuorum { connected, quorum, cluster_size, effect };
+                return Error::NoQuorum {
+                    connected,
+                    quorum,
+                    cluster_size,
+                    effect,
+                    subject: Subject::default(),
+                };
             }
             Err(error @ Error::NoQuorum { connected: 0, .. }) => {
                 if started.elapsed() >= CONNECT_TIMEOUT || !Unreachable::examine(addresses).await.may_refuse()

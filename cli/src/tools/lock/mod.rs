@@ -140,7 +140,7 @@ async fn acquire(
         _ => Otherwise::Wait,
     };
     if otherwise != Otherwise::Wait || args.conflict_exit_code.is_none() {
-        return take(cluster, args, otherwise, deadline, session).await.map_err(explain);
+        return Ok(take(cluster, args, otherwise, deadline, session).await?);
     }
     // A wait also times out if the seats are slow or frozen. A conflict needs a holder before it, and a quorum after.
     if let Some(guard) = take(cluster, args, Otherwise::GiveUp, deadline, session).await? {
@@ -269,16 +269,6 @@ fn whoami() -> String {
     #[cfg(not(unix))]
     let host = std::env::var("COMPUTERNAME").ok();
     format!("process {} on {}", std::process::id(), host.as_deref().unwrap_or("this machine"))
-}
-
-/// Converts an error from acquiring the lock. A timeout names the lock and its holder.
-fn explain(error: Error) -> Failure {
-    match error {
-        Error::Timeout { .. } => {
-            Failure { message: format!("{error}; increase --timeout to wait longer"), ..error.into() }
-        }
-        error => error.into(),
-    }
 }
 
 fn not_free(args: &LockArgs) -> Failure {

@@ -2,6 +2,8 @@
 
 use std::future::IntoFuture;
 
+use futures::TryFutureExt;
+
 use super::sliding::free_session;
 use crate::api::call::{BoxFuture, Caller, Target, Try, bucket_method, timeout_method, unexpected};
 use crate::api::found::Found;
@@ -71,10 +73,11 @@ impl IntoFuture for Erase {
     type Output = Result<bool, Error>;
     type IntoFuture = BoxFuture<bool>;
     fn into_future(mut self) -> Self::IntoFuture {
-        if let Some(attempt) = self.identified.take() {
-            return (attempt.run)(self, attempt);
+        let naming = self.target.naming();
+        match self.identified.take() {
+            Some(attempt) => Box::pin((attempt.run)(self, attempt).map_err(naming)),
+            None => Box::pin(self.run().map_err(naming)),
         }
-        Box::pin(self.run())
     }
 }
 

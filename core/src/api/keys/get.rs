@@ -2,6 +2,8 @@
 
 use std::future::{IntoFuture, ready};
 
+use futures::TryFutureExt;
+
 use crate::api::call::{
     BoxFuture, Caller, Target, bucket_method, due_method, library_method, timeout_method,
 };
@@ -83,7 +85,10 @@ impl IntoFuture for Get {
     fn into_future(self) -> Self::IntoFuture {
         match self.known() {
             Some(found) => Box::pin(ready(Ok(Some(found)))),
-            None => Box::pin(self.run()),
+            None => {
+                let naming = self.target.naming();
+                Box::pin(self.run().map_err(naming))
+            }
         }
     }
 }
@@ -105,6 +110,6 @@ impl IntoFuture for Owner {
     type IntoFuture = BoxFuture<Option<SessionId>>;
     fn into_future(self) -> Self::IntoFuture {
         let get = Get::new(self.caller, self.target);
-        Box::pin(async move { Ok(get.run().await?.and_then(|found| found.owner())) })
+        Box::pin(async move { Ok(get.await?.and_then(|found| found.owner())) })
     }
 }

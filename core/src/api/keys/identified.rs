@@ -77,7 +77,7 @@ fn erase(erase: Erase, attempt: Try<Erase, bool>) -> BoxFuture<bool> {
             Some(found) if found.version() == expected => _ = latch_of(found)?,
             Some(found) if found.version() > expected => return Ok(false),
             // The first try could still win, once the key reaches that version.
-            _ if attempt.is_retry => return Err(Error::Timeout { effect: Effect::Unknown }),
+            _ if attempt.is_retry => return Err(Error::timeout(Effect::Unknown)),
             _ => return Ok(false),
         }
         let request = attempt.id.into();
@@ -85,7 +85,7 @@ fn erase(erase: Erase, attempt: Try<Erase, bool>) -> BoxFuture<bool> {
         let is_over = state.generation > generation;
         let outcome = match send(attempt.is_retry || is_over).await {
             Ok(Outcome::Forgotten {}) if attempt.is_retry => Err(Error::Forgotten),
-            Ok(Outcome::Forgotten {}) if !is_over => Err(Error::Timeout { effect: Effect::Unknown }),
+            Ok(Outcome::Forgotten {}) if !is_over => Err(Error::timeout(Effect::Unknown)),
             // A proxy may have repeated the request without marking it. Only the receipt can tell.
             Ok(Outcome::Value { .. } | Outcome::Absent { .. }) if !attempt.is_retry && !is_over => {
                 send(true).await

@@ -4,6 +4,7 @@ use std::future::{Future, IntoFuture};
 use std::pin::Pin;
 use std::time::{Duration, SystemTime};
 
+use futures::TryFutureExt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -132,6 +133,7 @@ impl IntoFuture for Swap {
     type Output = Result<Option<Chosen>, Error>;
     type IntoFuture = BoxFuture<Option<Chosen>>;
     fn into_future(mut self) -> Self::IntoFuture {
+        let naming = self.target.naming();
         if let Some(sliding) = self.sliding.take() {
             return Box::pin(async move {
                 let call = self.caller.clone().begin();
@@ -139,15 +141,15 @@ impl IntoFuture for Swap {
                 let (id, value) = (call.key_id(self.target.clone())?, self.value.clone()?);
                 let is_retry = self.identified.as_ref().is_some_and(|attempt| attempt.is_retry);
                 let swap = SlidingSwap { call, id, expected: self.version, value, sliding, is_retry };
-                swap.run(self.into_future()).await
+                swap.run(self.into_future()).await.map_err(naming)
             });
         }
         if let Some(attempt) = self.identified.take() {
-            return (attempt.run)(self, attempt);
+            return Box::pin((attempt.run)(self, attempt).map_err(naming));
         }
         Box::pin(async move {
             let call = self.caller.begin();
-            call.swap(call.key_id(self.target)?, self.version, self.value?).await
+            call.swap(call.key_id(self.target)?, self.version, self.value?).await.map_err(naming)
         })
     }
 }
@@ -275,6 +277,7 @@ impl<'a> IntoFuture for Update<'a> {
     type Output = Result<Chosen, Error>;
     type IntoFuture = Pin<Box<dyn Future<Output = Self::Output> + Send + 'a>>;
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.run())
+        let naming = self.target.naming();
+        Box::pin(self.run().map_err(naming))
     }
 }

@@ -7,7 +7,6 @@
 
 mod eviction;
 mod reuse;
-mod rivals;
 mod unnamed;
 
 use std::future::{pending, poll_fn};
@@ -26,10 +25,9 @@ use crate::api::call::{Call, Caller, Limit};
 use crate::api::{Cluster, Session, recent_info};
 use crate::rules::Rules;
 pub use crate::types::RequestNumber;
-use crate::types::{Effect, Error, Lease, SessionId, SessionInfo, Value};
+use crate::types::{ELECTIONS, Effect, Error, LOCKS, Lease, SessionId, SessionInfo, Value};
 pub use eviction::evict_session;
 use reuse::Named;
-pub use rivals::rivals;
 use unnamed::Waiter;
 
 /// How long a request runs before it watches for its withdrawal and its session's end. Those only cut a wait short: a
@@ -237,7 +235,7 @@ impl Request {
         match select(pin!(try_join(self.take(call, tenure), renewal)), attend).await {
             // The latch is about to end, so the client must not send the same request to another node.
             Either::Left((Err(Error::Overloaded { .. }), _)) if is_named => {
-                Err(Error::Timeout { effect: Effect::Unknown })
+                Err(Error::timeout(Effect::Unknown))
             }
             Either::Left((taken, _)) => Ok(taken?.0),
             Either::Right((error, _)) => Err(error),
@@ -262,7 +260,7 @@ impl Request {
             lock.run(otherwise).await
         };
         match taken {
-            Err(Error::Timeout { effect: Effect::None }) if otherwise == Otherwise::Wait => Ok(None),
+            Err(Error::Timeout { effect: Effect::None, .. }) if otherwise == Otherwise::Wait => Ok(None),
             taken => taken,
         }
     }
@@ -343,6 +341,13 @@ pub async fn close_session(cluster: &Cluster, session: SessionId, timeout: Durat
         return Ok(false);
     }
     call.end(session.lease()).await.map(|()| true)
+}
+
+/// Describes the holders of a claim that one seat knows of, for the error of a request that has not got it. This takes
+/// at most 200 ms.
+pub async fn holders(cluster: &Cluster, kind: Kind, name: &str) -> Option<String> {
+    let bucket = if kind == Kind::Leadership { ELECTIONS } else { LOCKS };
+    super::rivals::describe(&within(cluster, Duration::from_millis(200)), bucket, name).await
 }
 
 fn within(cluster: &Cluster, timeout: Duration) -> Call {

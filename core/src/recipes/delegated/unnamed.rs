@@ -76,7 +76,7 @@ impl Waiter<'_> {
         self.renew_if_idle().await.map(|()| holding.into()).map_err(|error| match error {
             Error::LeaseEnded => error,
             // The claim was granted, and its release may fail too.
-            _ => Error::Timeout { effect: Effect::Unknown },
+            _ => Error::timeout(Effect::Unknown),
         })
     }
 

@@ -263,7 +263,7 @@ impl Mailboxes {
             (Origin::Observer(link, _), Outcome::Answered { value: Some(_) })
                 if self.pacing.held(link) >= MAX_QUEUED_ANSWER_BYTES =>
             {
-                respond(&mut cx.outbox, origin, failed(Error::Timeout { effect: Effect::Unknown }));
+                respond(&mut cx.outbox, origin, failed(Error::timeout(Effect::Unknown)));
             }
             (Origin::Observer(link, number), Outcome::Answered { value: Some(value) }) => {
                 let bytes = value.cbor().len() + OVERHEAD;
@@ -312,7 +312,7 @@ impl Mailboxes {
 
     pub(crate) fn time_out(&mut self, cx: &mut Context, origin: Origin) {
         if self.cancel(cx, origin) {
-            respond(&mut cx.outbox, origin, failed(Error::Timeout { effect: Effect::Unknown }));
+            respond(&mut cx.outbox, origin, failed(Error::timeout(Effect::Unknown)));
         }
     }
 
@@ -324,7 +324,7 @@ impl Mailboxes {
             if matches!(origin, Origin::Observer(from, _) if from == link) {
                 self.cancel(cx, origin);
             } else if self.sent.get(&origin).is_some_and(|sent| sent.link == Some(link)) {
-                self.finish(cx, origin, failed(Error::Timeout { effect: Effect::Unknown }));
+                self.finish(cx, origin, failed(Error::timeout(Effect::Unknown)));
             }
         }
     }

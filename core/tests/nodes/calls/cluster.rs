@@ -60,8 +60,10 @@ async fn without_a_quorum_a_put_waits_or_fails_in_time() {
     let harness = Harness::new();
     let one = harness.seat(1);
     let error = one.put("a", &1).timeout(Duration::from_millis(50)).await.unwrap_err();
-    let effect = Effect::Unknown;
-    assert_eq!(error, Error::NoQuorum { connected: 1, quorum: 2, cluster_size: 3, effect });
+    assert!(matches!(
+        error,
+        Error::NoQuorum { connected: 1, quorum: 2, cluster_size: 3, effect: Effect::Unknown, .. }
+    ));
     // A get changes nothing, and does not report that it may.
     let error = one.get("a").timeout(Duration::from_millis(50)).await.unwrap_err();
     assert_eq!(error.code(), "NoQuorum");

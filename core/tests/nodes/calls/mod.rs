@@ -10,4 +10,5 @@ mod fairness;
 mod handles;
 #[cfg(not(target_family = "wasm"))]
 mod logs;
+mod subjects;
 mod timeouts;

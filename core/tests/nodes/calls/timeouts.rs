@@ -65,14 +65,15 @@ fn an_erase() {
     // That it was chosen is written a little later.
     world.pass(LONG);
     let error = fails_in_time(&mut world, cluster.erase("a").timeout(SHORT));
-    assert_eq!(error, timeout(Effect::Unknown));
+    assert_eq!(effect_of_timeout(error), Effect::Unknown);
     world.pass(LONG);
     world.run(cluster.put("a", &1).erasable()).unwrap();
     assert_eq!(world.run(cluster.erase("a").timeout(LONG)), Ok(true));
 }
 
-fn timeout(effect: Effect) -> Error {
-    Error::Timeout { effect }
+fn effect_of_timeout(error: Error) -> Effect {
+    let Error::Timeout { effect, .. } = error else { panic!("{error}") };
+    effect
 }
 
 #[test]
@@ -80,7 +81,7 @@ fn a_get_that_waits() {
     let (mut world, cluster) = world();
     // It asks a quorum first, which takes a write, and then waits.
     let error = fails_in_time(&mut world, cluster.get("a").wait().timeout(SHORT));
-    assert_eq!(error, timeout(Effect::None));
+    assert_eq!(effect_of_timeout(error), Effect::None);
     world.run(cluster.put("b", &1)).unwrap();
     assert!(world.run(cluster.get("b").wait().timeout(LONG)).unwrap().is_some());
 }
@@ -94,7 +95,7 @@ fn a_lock_and_an_office_that_are_taken() {
     world.pass(LONG);
     // A session first, which takes a write, then the wait.
     let error = fails_in_time(&mut world, cluster.lock("a").timeout(SHORT));
-    assert_eq!(error, timeout(Effect::None));
+    assert_eq!(effect_of_timeout(error), Effect::None);
     fails_in_time(&mut world, cluster.election("a").campaign(&2).timeout(SHORT));
 }
 
@@ -111,7 +112,7 @@ fn a_name_and_a_lock_that_are_tried() {
 fn a_barrier() {
     let (mut world, cluster) = world();
     let error = fails_in_time(&mut world, cluster.barrier("a", 2).wait().timeout(SHORT));
-    assert_eq!(error, timeout(Effect::None));
+    assert_eq!(effect_of_timeout(error), Effect::None);
     assert!(world.run(cluster.barrier("b", 1).wait().timeout(LONG)).is_ok());
 }
 
@@ -131,7 +132,7 @@ fn a_call_while_the_disk_is_slow() {
     let (mut world, cluster) = world();
     let begun = world.begin(cluster.put("a", &1).timeout(WRITE / 2));
     world.pass(WRITE / 2);
-    assert_eq!(begun.take(), Err(timeout(Effect::Unknown)));
+    assert_eq!(effect_of_timeout(begun.take().unwrap_err()), Effect::Unknown);
 }
 
 #[test]

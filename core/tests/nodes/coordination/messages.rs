@@ -141,7 +141,7 @@ fn a_request_that_a_lost_leader_may_have_taken_is_not_sent_again() {
     // Ben is gone, and nobody knows how far he has got.
     let _newcomer = world.network.endpoint("ben");
     world.settle();
-    assert_eq!(begun.take(), Err(Error::Timeout { effect: Effect::Once }));
+    assert!(matches!(begun.take(), Err(Error::Timeout { effect: Effect::Once, .. })));
     let second = world.run(two.election("chief").campaign("two")).unwrap();
     let mut messages = second.messages();
     let next = world.begin(async move { messages.next().await });
@@ -154,7 +154,7 @@ fn who_waits_no_longer_is_not_answered_and_leaves_nothing_behind() {
     let (mut world, _seats, [anna, ben]) = world();
     let session = own_session(&mut world, &ben);
     let late = world.run(anna.call(session, &1).timeout(Duration::from_secs(1)));
-    assert_eq!(late.unwrap_err(), Error::Timeout { effect: Effect::Once });
+    assert_eq!(late.unwrap_err(), Error::timeout(Effect::Once));
     world.run(anna.send(session, &2)).unwrap();
     let receiver = ben.clone();
     let next = world.run(async move { receiver.session().await.unwrap().messages().next().await.unwrap() });

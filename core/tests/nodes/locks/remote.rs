@@ -151,7 +151,7 @@ fn a_request_that_has_used_its_name_does_not_look_unsent() {
     let mut site = Site::with(|_| {}, |_| Settings { max_requests: 1, ..Settings::default() });
     let (session, _waiter_at_the_limit) = (open(&mut site), site.contest("other", 1, 2));
     let failed = site.run(acquire(site.at(2), "a".into(), session, number(0)));
-    assert_eq!(failed, Err(Error::Timeout { effect: Effect::Unknown }));
+    assert!(matches!(failed, Err(Error::Timeout { effect: Effect::Unknown, .. })), "{failed:?}");
 }
 
 #[test]

@@ -226,7 +226,7 @@ fn a_full_seat_does_not_deny_a_write_that_it_had_forwarded() {
         world.call(3, watch(&key("other")), None);
         world.pass(20);
         assert!(world.knows(1, &key("key")));
-        world.outcome(call) == Some(&Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } })
+        world.outcome(call) == Some(&Outcome::Failed { error: Error::timeout(Effect::Unknown) })
     });
 }
 

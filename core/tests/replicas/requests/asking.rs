@@ -52,10 +52,7 @@ fn a_hedged_put_that_the_next_seat_refuses_has_an_unknown_effect() {
         let frame = write_frame(&[Message::Response { number, outcome }]);
         (1..=2).for_each(|seat| world.frame(seat, 4, frame.clone()));
     }
-    assert_eq!(
-        world.outcome(call),
-        Some(&Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } })
-    );
+    assert_eq!(world.outcome(call), Some(&Outcome::Failed { error: Error::timeout(Effect::Unknown) }));
 }
 
 #[test]

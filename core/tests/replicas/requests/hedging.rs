@@ -309,8 +309,5 @@ fn an_erase_that_its_second_seat_refuses_has_an_unknown_outcome() {
         let refusal = write_frame(&[Message::Response { number, outcome }]);
         (1..=3).for_each(|seat| world.frame(seat, 4, refusal.clone()));
     }
-    assert_eq!(
-        world.outcome(call),
-        Some(&Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } })
-    );
+    assert_eq!(world.outcome(call), Some(&Outcome::Failed { error: Error::timeout(Effect::Unknown) }));
 }

@@ -207,7 +207,8 @@ fn a_single_stall_extends_nothing() {
 fn lock_on_slow_disk(settings: Settings) -> (bool, String) {
     thread_local!(static WARNED: RefCell<String> = RefCell::default());
     let mut world = virtual_time::World::with(settings);
-    let node = world.slow(Duration::from_millis(1_200)).warn_with(|text| WARNED.set(text.into()));
+    let node = world.slow(Duration::from_millis(1_200));
+    node.warn_with(|text| WARNED.set(text.into()));
     let lock = world.begin(node.lock("lock"));
     world.pass(Duration::from_secs(60));
     (lock.is_done() && lock.take().unwrap().is_held(), WARNED.take())

@@ -6,10 +6,10 @@ use std::time::Duration;
 use axum::extract::{Path, Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use paxoskv_core::codec::{Escaped, Quoted};
+use paxoskv_core::codec::Quoted;
 use paxoskv_core::recipes::Holding;
 use paxoskv_core::recipes::delegated::{self, Answer, Otherwise, Released, Renewer, Through};
-use paxoskv_core::{Error, Found, Generation, SessionId, Value};
+use paxoskv_core::{Error, Generation, SessionId, Value};
 use paxoskv_transport_ws::Slot;
 use tokio::time::{Instant, timeout};
 
@@ -30,9 +30,6 @@ const LONGEST_KEPT_ALIVE: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// How long a request waits before its connection is probed, which takes several system calls.
 const UNPROBED: Duration = Duration::from_millis(500);
-
-/// The most bytes of a holder's description that an error repeats.
-const LONGEST_DESCRIPTION: usize = 200;
 
 #[derive(Clone, Copy)]
 enum Kind {
@@ -294,25 +291,12 @@ impl Claim {
 
     async fn taken(&self) -> Problem {
         let subject = self.kind.subject(&self.name);
-        let rivals = delegated::rivals(&self.served.cluster, self.kind.exclusive(), &self.name);
-        let why = match Box::pin(rivals).await.unwrap_or_default().as_slice() {
-            [] => format!("the {subject} is already held"),
-            [only] => format!("the {subject} is held by {}", holder(only)),
-            [first, others @ ..] => {
-                format!("the {subject} is held by {} and {} more", holder(first), others.len())
-            }
+        let holders = delegated::holders(&self.served.cluster, self.kind.exclusive(), &self.name);
+        let why = match Box::pin(holders).await {
+            Some(holders) => format!("the {subject} is held by {holders}"),
+            None => format!("the {subject} is already held"),
         };
         Problem::new(StatusCode::CONFLICT, "Taken", why)
-    }
-}
-
-/// A holder's session, after its description if that is short.
-fn holder(found: &Found) -> String {
-    let session = found.owner().map_or_else(|| "a session".into(), |id| format!("session {id}"));
-    match (found.cbor().len() <= LONGEST_DESCRIPTION).then(|| Json::from_cbor(found.cbor())) {
-        // This is the value of a holder without a description.
-        None | Some(Json::Bool(true)) => session,
-        Some(description) => format!("{} in {session}", Escaped(&description.to_string())),
     }
 }
 

@@ -76,7 +76,7 @@ fn a_lock_that_is_not_granted_in_time_is_status_4() {
     lock.prints(0);
     let late = locked(&cluster, &["--timeout", "500ms"], &["echo", "ran"]);
     let error = late.failed(4);
-    assert!(error.contains("process ") && error.ends_with("increase --timeout to wait longer"), "{error}");
+    assert!(error.contains("process ") && error.contains("longer timeout"), "{error}");
     assert_eq!(error.matches("printer").count(), 1, "{error}");
     // Another lock is another's affair.
     let mut other = cluster.lock(&[2], "scanner");

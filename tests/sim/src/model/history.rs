@@ -56,7 +56,7 @@ impl Called {
             ) => Some(linear::Answer::Ended),
             // A retry cannot rule out that its first try wins once the key reaches the expected revision.
             (
-                Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } },
+                Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown, .. } },
                 linear::Kind::Swap { revision: 1.., .. },
             ) if matches!(self.goal, Goal::Retry(_)) => None,
             _ => return false,

@@ -89,12 +89,10 @@ impl<'a> Refresh<'a> {
         match written {
             Ok(Some(chosen)) if chosen.won() => match self.complete().await {
                 Ok(()) => Ok(Some(chosen)),
-                Err(Error::Overloaded { .. }) => Err(Error::Timeout { effect: Effect::Unknown }),
+                Err(Error::Overloaded { .. }) => Err(Error::timeout(Effect::Unknown)),
                 Err(error) => Err(error.with_effect(Effect::Unknown)),
             },
-            Err(Error::StoreFull { .. }) if self.renewal.is_some() => {
-                Err(Error::Timeout { effect: Effect::Unknown })
-            }
+            Err(Error::StoreFull { .. }) if self.renewal.is_some() => Err(Error::timeout(Effect::Unknown)),
             other => other,
         }
     }

@@ -31,7 +31,7 @@ impl SlidingSwap {
         // The TTL of an entry that does not exist yet cannot be checked, so the swap loses as of the read.
         if generation < expected.generation || generation == expected.generation && found.is_none() {
             if is_retry {
-                return Err(Error::Timeout { effect: Effect::Unknown });
+                return Err(Error::timeout(Effect::Unknown));
             }
             return Ok(found.map(|found| Chosen::new(id.to_key(), found.entry().clone(), generation, false)));
         }

@@ -168,7 +168,9 @@ impl Run {
             Err(Error::LeaseEnded) => self.renew(self.any_node(), client.id).await?,
             // A remote session cannot steal from itself, and a fault can hide its last release for a while.
             Err(Error::InvalidArgument { .. }) if request.mode == Mode::Steal => {}
-            Err(Error::Timeout { effect: Effect::None } | Error::NoQuorum { effect: Effect::None, .. }) => {}
+            Err(
+                Error::Timeout { effect: Effect::None, .. } | Error::NoQuorum { effect: Effect::None, .. },
+            ) => {}
             unknown => {
                 tolerated(unknown)?;
                 if let Some(name) = name {

@@ -63,7 +63,7 @@ impl Answer<'_> {
             }
             (Self::WriteOnce, _) => failed(Error::WriteOnce),
             (Self::LeaseEnded, _) => failed(Error::LeaseEnded),
-            (Self::MayStillWin, _) => failed(Error::Timeout { effect: Effect::Unknown }),
+            (Self::MayStillWin, _) => failed(Error::timeout(Effect::Unknown)),
             (Self::Forgotten, _) => Outcome::Forgotten {},
         }
     }
