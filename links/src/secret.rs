@@ -30,7 +30,7 @@ pub struct Secret {
 
 /// The error returned for an empty secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the cluster secret is empty: put at least 16 random bytes in the secret file, or omit the secret")]
+#[error("the cluster secret is empty: put 32 random bytes in the secret file, or omit the secret")]
 pub struct BadSecret;
 
 impl Secret {

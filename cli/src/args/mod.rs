@@ -90,7 +90,7 @@ pub(crate) enum Command {
     Demo(DemoArgs),
     /// Run a node
     Node(NodeArgs),
-    /// Run the first node of a new cluster, and print a ticket for the others
+    /// Run the first node of a new cluster, and make a ticket for the others
     Bootstrap(BootstrapArgs),
     /// Run a room relay, which introduces browsers to each other and forwards their encrypted traffic
     Relay(RelayArgs),

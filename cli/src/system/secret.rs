@@ -9,9 +9,6 @@ use super::text_file;
 use super::warnings::warn;
 use crate::failure::Failure;
 
-/// A larger file was probably named by mistake, and every handshake would hash it.
-const MAX_MIB: usize = 1;
-
 /// Reads the secret, if a file is named, and warns if it is weak or has stray bytes.
 pub(crate) async fn read(file: Option<&Path>) -> Result<Option<Secret>, Failure> {
     let Some(file) = file else { return Ok(None) };
@@ -31,9 +28,6 @@ pub(crate) async fn inspect(file: &Path) -> Result<(Secret, Option<String>), Fai
         tokio::task::spawn_blocking(move || Ok((text_file::read_bytes(&file)?, others_can_read(&file))));
     let read: std::io::Result<_> = reading.await.map_err(|e| failed(e.to_string()))?;
     let (contents, others_can_read) = read.map_err(|e| failed(e.to_string()))?;
-    if contents.len() > MAX_MIB << 20 {
-        return Err(failed(format!("the file is larger than {MAX_MIB} MiB; check its name")));
-    }
     let secret = Secret::new(&contents).map_err(|e| failed(e.to_string()))?;
     let problems = [stray_bytes(&contents, &secret), weakness(&secret, others_can_read)];
     Ok((secret, problems.into_iter().flatten().reduce(|first, second| format!("{first}; it {second}"))))

@@ -78,7 +78,7 @@ impl TlsFailures {
         let previous = failures.remove(address);
         if reason.starts_with(Tls::FAILURE) && failures.len() < MAX_KNOWN {
             if previous.as_deref() != Some(reason) {
-                tracing::warn!("{reason}");
+                tracing::warn!("{}", paxoskv_core::codec::Escaped(reason));
             }
             failures.insert(address.to_owned(), reason.to_owned());
         }

@@ -160,10 +160,10 @@ async function credentials() {
   const ticket = (...flags) => run("ticket", "--at", addresses(3), "--secret-file", "secret", ...flags);
   const passes = {
     full: await ticket("--for", "200years"),
-    read_config: await ticket("--read-only", "--prefix", "config/"),
-    bucket_team: await ticket("--bucket", "team"),
+    read_config: await ticket("--read-only", "--prefix", "config/", "--for", "200years"),
+    bucket_team: await ticket("--bucket", "team", "--for", "200years"),
     expired: await ticket("--for", "1s"),
-    metrics: await ticket("--metrics"),
+    metrics: await ticket("--metrics", "--for", "200years"),
   };
   const all = { cluster: "bar", secret, ticket: await ticket(), passes };
   fs.writeFileSync(`${out}/credentials.json`, `${JSON.stringify(all, null, 2)}\n`);

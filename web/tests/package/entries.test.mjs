@@ -12,6 +12,10 @@ test("all entry points share one error class", async () => {
   for (const entry of ["ws/paxoskv", "libp2p/paxoskv", "webrtc", "http", "lite", "node"]) {
     assert.equal((await import(`../../pkg/${entry}.js`)).PaxosError, PaxosError, entry);
   }
+  const isSilent = ({ code, message }) => code === "InvalidArgument" && !message.includes("xxx");
+  for (const http of ["http://user:xxx@127.0.0.1:1", `http://127.0.0.1:1/#pass1.xxx.${"x".repeat(43)}`]) {
+    await assert.rejects(join({ ticket: "pass1.x", http }), isSilent);
+  }
   const client = await join({ ticket: "pass1.x", http: "/" });
   await assert.rejects(client.swap("k", "no version", 1), PaxosError);
 });

@@ -11,6 +11,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use paxoskv::admin::Seat;
+use paxoskv::codec::Escaped;
 use paxoskv::host::data_folder;
 use paxoskv::json::ordered::object;
 use tokio::net::TcpListener;
@@ -57,7 +58,9 @@ pub(crate) async fn run(args: CheckArgs) -> Result<Exit, Failure> {
         let (is_ok, text) = (found.is_ok(), found.as_ref().unwrap_or_else(|why| why));
         output::line(&match args.json {
             true => object!({ "check": what, "ok": is_ok, "detail": text }).to_string(),
-            false => format!("{:<5}  {what}: {text}", if is_ok { "ok" } else { "wrong" }),
+            false => {
+                format!("{:<5}  {}: {}", if is_ok { "ok" } else { "wrong" }, Escaped(what), Escaped(text))
+            }
         })?;
     }
     Ok(if findings.iter().all(|(_, found)| found.is_ok()) { Exit::Done } else { Exit::Error })

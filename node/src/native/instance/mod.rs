@@ -310,6 +310,6 @@ impl instance::Host for Host {
     }
 
     fn warn(&self, text: &str) {
-        tracing::warn!("{text}");
+        tracing::warn!("{}", paxoskv_core::codec::Escaped(text));
     }
 }

@@ -89,7 +89,7 @@ async fn says_that_a_peer_has_another_secret() {
     let start = |secret: &str| {
         native("jobs").peers(&peers).memory().http().secret(Secret::new(secret.as_bytes()).unwrap())
     };
-    let nodes = join_all(["ours", "ours", "theirs"].map(|secret| start(secret).start())).await;
+    let nodes = join_all(["ours", "ours", "theirs"].map(|secret| start(&secret.repeat(4)).start())).await;
     let nodes: Vec<NativeNode> = nodes.into_iter().map(Result::unwrap).collect();
     let (url, other) =
         (format!("http://{}/readyz", nodes[0].address().unwrap()), nodes[2].address().unwrap());

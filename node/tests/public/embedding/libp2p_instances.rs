@@ -6,7 +6,7 @@ use paxoskv::{NativeBuilder, Secret, native};
 use super::instances::{peers, until_seated};
 
 fn builder() -> NativeBuilder {
-    native("jobs").secret(Secret::new(b"secret").unwrap())
+    native("jobs").secret(Secret::new(b"the secret of this test").unwrap())
 }
 
 /// `protocol` follows the IP address in each multiaddr.

@@ -1,7 +1,5 @@
 //! Keys, values and files as users type and save them.
 
-use paxoskv::ticket::Ticket;
-
 use crate::cli::options::{Desk, SECRET, assert_reports};
 
 /// A line as Windows programs save it, with the name of each encoding.
@@ -86,17 +84,11 @@ fn warns_about_stray_bytes_in_a_secret_and_keeps_them() {
     let spaced = [format!("{SECRET} \r\n"), format!("\t{SECRET}")].map(|text| ("a space", text.into_bytes()));
     for (name, bytes) in encodings(SECRET).into_iter().chain(spaced).chain([unmarked_utf16(SECRET)]) {
         desk.save("other", &bytes);
-        let printed = desk.warns("ticket --read-only --secret-file other", name);
-        // A ticket carries the same bytes without a file, so it must sign the same pass.
-        let addresses = vec!["127.0.0.1:1".into()];
-        let ticket = Ticket { cluster: "c".into(), cluster_size: 1, addresses, secret: Some(bytes) };
-        assert_eq!(
-            printed.out,
-            desk.run_bare(&format!("ticket --read-only --ticket {ticket}"), "").done().out
-        );
+        let printed = desk.warns("ticket --for 1h --secret-file other", name);
+        paxoskv::pass::Pass::verify(printed.line(), &paxoskv::Secret::new(&bytes).unwrap(), 0).unwrap();
     }
     for bytes in [format!("{SECRET}\r\n").as_bytes(), b" \x80 random bytes \xff "] {
         desk.save("other", bytes);
-        desk.run("ticket --read-only --secret-file other").done();
+        desk.run("ticket --for 1h --secret-file other").done();
     }
 }

@@ -111,8 +111,8 @@ fn every_command_names_every_setting_that_it_ignores() {
             && !["seat", "bench-bucket", "keys-prefix", "set-ttl", "update-ttl", "erase-prefix"]
                 .contains(&key.as_str())
     };
-    // The shell of `demo` reads further variables, and is tested below.
-    for (command, own) in commands.iter().filter(|(command, _)| command != "demo") {
+    // The shell of `demo` reads further variables, and `ticket` refuses some. Both are tested below.
+    for (command, own) in commands.iter().filter(|(command, _)| command != "demo" && command != "ticket") {
         let line = line_for(command, own);
         let keys: Vec<String> = all.difference(own).map(|name| key(name)).filter(has_key).collect();
         desk.save("all.toml", keys.iter().map(|key| format!("{key} = 'x'\n")).collect::<String>());

@@ -191,7 +191,10 @@ fn passes_from_the_cli_restrict_the_new_writes() {
     for (option, status) in
         [("--read-only", 403), ("--prefix=x", 403), ("--bucket=x", 403), ("--prefix=k", 200)]
     {
-        let pass = format!("Bearer {}", run(&["ticket", "--secret-file", &secret, option]).done().line());
+        let pass = format!(
+            "Bearer {}",
+            run(&["ticket", "--secret-file", &secret, "--for=1h", option]).done().line()
+        );
         for (request, version, body) in [
             ("PUT /v1/kv/k?mutable", None, "1"),
             ("PUT /v1/kv/k?set", None, "2"),

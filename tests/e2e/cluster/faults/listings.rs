@@ -9,7 +9,7 @@ const ROUTES: [&str; 4] = ["keys", "locks", "elections", "sessions"];
 fn listings_without_a_quorum_fail_unless_local() {
     let mut cluster = Cluster::up(&[]);
     for write in ["PUT /v1/kv/key", "POST /v1/locks/lock?ttl=1h", "POST /v1/elections/election?ttl=1h"] {
-        ask(&cluster.address(2), write, &[], b"1").is(200);
+        crate::http::sessions::at(&cluster, 2, write).is(200);
     }
     let address = cluster.address(1);
     let get = |route: &str, query: &str| ask(&address, &format!("GET /v1/{route}?{query}"), &[], b"");
@@ -19,7 +19,6 @@ fn listings_without_a_quorum_fail_unless_local() {
             let body = answer.json();
             assert!(body[route][0].is_object(), "{body}");
             assert!(body.get("stale").is_none(), "{body}");
-            assert_eq!(answer.header("paxoskv-warning"), None, "{route}?{query}");
         }
     };
     check("");

@@ -223,7 +223,7 @@ fn a_pass_permits_what_it_says_and_nothing_else() {
     assert_eq!(at(None, "GET /v1/kv/config/theme", b"").is(401).json()["code"], "Refused");
     assert_eq!(at(None, "GET /readyz", b"").is(200).status, 200);
 
-    let reads = pass(&["--read-only", "--prefix", "config/"]);
+    let reads = pass(&["--read-only", "--prefix", "config/", "--for=1h"]);
     assert_eq!(at(Some(&reads), "GET /v1/kv/config/theme", b"").is(200).json()["value"], "dark");
     at(Some(&reads), "GET /v1/keys?prefix=config/", b"").is(200).json();
     let forbidden = [
@@ -248,12 +248,12 @@ fn a_pass_permits_what_it_says_and_nothing_else() {
     // Whoever sees a lock does not have it.
     let lock = at(Some(&all), "POST /v1/locks/config/a", b"").is(200).json();
     let renew = format!("PUT /v1/sessions/{}", lock["session"].as_str().unwrap());
-    let writes = pass(&["--prefix", "config/"]);
+    let writes = pass(&["--prefix", "config/", "--for=1h"]);
     for pass in [&reads, &writes] {
         assert_eq!(at(Some(pass), &renew, b"").is(403).json()["code"], "Refused");
     }
     at(Some(&pass(&["--for", "2h"])), &renew, b"").is(200).json();
-    let bucket = pass(&["--bucket", "b"]);
+    let bucket = pass(&["--bucket", "b", "--for=1h"]);
     at(Some(&bucket), "PUT /v1/kv/any?bucket=b", b"1").is(200).json();
     assert_eq!(at(Some(&bucket), "GET /v1/kv/config/theme", b"").is(403).status, 403);
     // A key that only looks like one of those that the pass is for.

@@ -143,7 +143,13 @@ fn every_node_checks_the_scope_of_a_pass() {
         cluster.start_by(&cluster.arguments(seat).with("--secret-file", &file));
     }
     cluster.complete();
-    let scopes = ["--for 1h", "--prefix a/", "--prefix a/ --for 1h", "--prefix a", "--prefix a/ --read-only"];
+    let scopes = [
+        "--for 1h",
+        "--prefix a/ --for 2h",
+        "--prefix a/ --for 1h",
+        "--prefix a --for 1h",
+        "--prefix a/ --read-only --for 1h",
+    ];
     let [all, owner, same, wider, reader] = &scopes.map(|scope| {
         let arguments: Vec<_> =
             ["ticket", "--secret-file", &file].into_iter().chain(scope.split(' ')).collect();

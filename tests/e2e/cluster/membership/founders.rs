@@ -30,7 +30,7 @@ fn assert_no_bootstrap(nodes: &[Process]) {
 fn nodes_that_choose_their_seats_wait_for_the_founder() {
     let (cluster, size) = (Cluster::default(), ["--cluster-size", "5"]);
     let founder = start_founder(&cluster, &size);
-    let (ticket, second_at) = (founder.prints(0), cluster.address(2));
+    let (ticket, second_at) = (founder.ticket(), cluster.address(2));
     let second = start(&cluster, 2, &second_at, &["node", "--ticket", &ticket]);
     drop(founder);
     let join = |name| {
@@ -46,7 +46,7 @@ fn nodes_that_choose_their_seats_wait_for_the_founder() {
 #[test]
 fn nodes_with_a_ticket_and_a_seat_number_wait_for_the_founder() {
     let cluster = Cluster::default();
-    let ticket = start_founder(&cluster, &["--allow-one"]).prints(0);
+    let ticket = start_founder(&cluster, &["--allow-one"]).ticket();
     let joiners = [2, 3].map(|seat: u8| {
         let words = ["node", &seat.to_string(), "--ticket", &ticket, "--join", &cluster.address(5 - seat)];
         start(&cluster, seat, &cluster.address(seat), &words)
@@ -64,7 +64,7 @@ fn a_founder_that_restarts_with_its_own_ticket_still_bootstraps() {
         write_secret(&secret, "0123456789abcdef");
         let given = ["--secret-file", &secret];
         let founder = start_founder(&cluster, if has_secret { &given } else { &[] });
-        let ticket = founder.prints(0);
+        let ticket = founder.ticket();
         founder.seats(false, 1);
         drop(founder);
         let parent = cluster.data(3);

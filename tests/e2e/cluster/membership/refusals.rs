@@ -231,7 +231,7 @@ fn another_cluster_on_the_usual_ports_does_not_stop_a_node_that_has_its_own_addr
     let (data, at) = (new.data(1).display().to_string(), new.address(1));
     let first =
         Process::start(&["bootstrap", "--cluster", new.name(), "--data", &data, "--listen", &at], b"");
-    first.prints(0);
+    first.ticket();
     first.stays(YOUTH);
 }
 
@@ -243,7 +243,7 @@ fn a_cluster_gets_a_new_secret_while_it_is_used() {
         .map(|text| secret(&cluster, text).display().to_string());
     // Passes are made with a secret, too.
     let pass = |secret: &String| {
-        let made = run(&["ticket", "--read-only", "--secret-file", secret]).done();
+        let made = run(&["ticket", "--read-only", "--for=1h", "--secret-file", secret]).done();
         (secret.clone(), format!("Bearer {}", made.line()))
     };
     let passes = [pass(&old), pass(&new)];

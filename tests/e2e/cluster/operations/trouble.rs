@@ -128,7 +128,7 @@ fn a_metrics_pass_permits_nothing_else() {
     cluster
         .start_by(&cluster.arguments(1).with("--cluster-size", 1).with("--secret-file", &file))
         .seats(true, 1);
-    let ticket = ["ticket", "--secret-file", &file, "--metrics"];
+    let ticket = ["ticket", "--secret-file", &file, "--metrics", "--for=1h"];
     let pass = run(&ticket).done().line().to_owned();
     let status = |request: &str, pass: &str| {
         ask(&cluster.address(1), request, &[("Authorization", &format!("Bearer {pass}"))], b"").status
@@ -140,9 +140,9 @@ fn a_metrics_pass_permits_nothing_else() {
         assert_eq!(status(request, &pass), 403, "{request}");
     }
     let secret = Secret::new(SECRET.as_bytes()).unwrap();
-    assert_eq!(MetricsPass::verify(&pass, &secret, 0), Ok(MetricsPass { until: None }));
+    assert!(MetricsPass::verify(&pass, &secret, 0).unwrap().until.is_some());
     assert_eq!(Pass::verify(&pass, &secret, 0), Err(BadPass::Forged));
-    assert_eq!(status("GET /metrics", &MetricsPass { until: Some(1) }.sign(&secret)), 401);
+    assert_eq!(status("GET /metrics", &MetricsPass { until: Some(1) }.sign(&secret).unwrap()), 401);
     assert!(run(&[&ticket[..], &["--prefix", "a"]].concat()).failed(2).contains("--prefix"));
 }
 

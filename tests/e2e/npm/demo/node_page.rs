@@ -129,7 +129,7 @@ fn works_with_passes_under_a_sub_path(kind: Kind) {
     tab.shows(&cell("config/a", ".shown"), "1");
 
     tab.click("#forget-pass");
-    enter(&["--read-only", "--prefix", "config/"]);
+    enter(&["--read-only", "--prefix", "config/", "--for=1h"]);
     tab.shows("#quorum", "limited pass");
     tab.shows("#verdict-title", "limited pass");
     tab.shows("#holders-note", "None held with this prefix.");

@@ -33,7 +33,7 @@ fn a_page_that_is_no_member_reads_what_its_pass_permits(kind: Kind) {
     let tab = browser.tab(&site);
     let given = json!({
         "address": format!("http://{}", cluster.address(1)),
-        "reads": pass(&["--read-only", "--prefix", "config/"]),
+        "reads": pass(&["--read-only", "--prefix", "config/", "--for=1h"]),
         "all": pass(&["--for", "1h"]),
     });
     tab.run_with(

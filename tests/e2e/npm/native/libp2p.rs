@@ -199,7 +199,7 @@ fn grow(kind: Kind, size: usize) {
     let bootstrap = ["bootstrap", "--allow-one", "--cluster", cluster.name(), "--cluster-size", &seats];
     let places = ["--data", &data, "--listen", &at, "--libp2p-listen", &listen];
     let first = Process::start(&[&bootstrap[..], &places].concat(), b"");
-    let ticket = first.prints(0);
+    let ticket = first.ticket();
     let browsers = [Browser::start(kind), Browser::start(Kind::Chromium)];
     // Pages of different origins share nothing.
     let sites: Vec<Site> = (1..size).map(|_| Site::bundled()).collect();

@@ -248,6 +248,14 @@ impl Process {
         self.until(words, |printed| printed.err.iter().find(|line| line.contains(words)).cloned())
     }
 
+    /// Waits until `bootstrap` has written its ticket to a file, and returns the ticket.
+    #[track_caller]
+    pub fn ticket(&self) -> String {
+        let line = self.logs("the ticket is in ");
+        let path = line.split("the ticket is in ").nth(1).and_then(|rest| rest.split(": ").next()).unwrap();
+        std::fs::read_to_string(path).unwrap().trim().to_owned()
+    }
+
     /// Waits until the latest status line in the log reports `up` connected seats and this quorum state.
     #[track_caller]
     pub fn seats(&self, quorum: bool, up: usize) {
