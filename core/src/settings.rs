@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::types::{MAX_KEY, MAX_VALUE};
+
 /// The limits and timeouts of a node.
 ///
 /// Use the same sizes and session times on all seats. An observer that leaves them at their defaults adopts the seats'.
@@ -133,9 +135,7 @@ pub(crate) const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// The minimum for periodic intervals. With less, a node would be busy with nothing else.
 pub(crate) const LEAST: Duration = Duration::from_millis(10);
 
-/// The upper limits of the sizes, in bytes.
-pub(crate) const MAX_KEY: usize = 7 << 10;
-pub(crate) const MAX_VALUE: usize = 32 << 20;
+/// The upper limit of `max_frame`, in bytes.
 pub(crate) const MAX_FRAME: usize = 64 << 20;
 
 /// What a frame needs besides a key and a value, in bytes.

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::Cluster;
 use super::call::{Call, check_size};
-use crate::settings::{MAX_KEY, MAX_VALUE, Settings};
-use crate::types::{Error, KeyId, Value};
+use crate::settings::Settings;
+use crate::types::{Error, KeyId, MAX_KEY, MAX_VALUE, Value};
 use crate::wire::Op;
 
 impl Call {

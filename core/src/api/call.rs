@@ -13,7 +13,7 @@ use super::Cluster;
 use super::found::{Found, State};
 use crate::driver::{Command, Deadline};
 use crate::replica::MAX_HEAD_START;
-use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, Lease, Subject, SwapId};
+use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, Lease, SwapId};
 use crate::wire::{Op, Outcome, Version};
 
 /// The future of a call. Boxed to avoid duplicating its code in every caller.
@@ -158,7 +158,7 @@ impl Target {
     pub(super) fn naming(&self) -> impl FnOnce(Error) -> Error + use<> {
         let id = self.bucket.as_ref().ok().cloned().zip(self.key.as_ref().ok().cloned());
         move |error| match id {
-            Some((bucket, key)) => error.about(|| Subject::of(&KeyId::new(bucket, key))),
+            Some((bucket, key)) => error.about(|| KeyId::new(bucket, key).subject()),
             None => error,
         }
     }
@@ -320,7 +320,7 @@ pub(super) fn check_size(what: &str, size: usize, limit: usize) -> Result<(), Er
     if size <= limit {
         return Ok(());
     }
-    Err(Error::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 })
+    Err(Error::too_large(what, size, limit))
 }
 
 /// The error for an outcome that is not a result of the call.

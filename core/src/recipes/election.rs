@@ -1,11 +1,13 @@
 //! Elections.
 
 use std::future::IntoFuture;
+use std::pin::pin;
 
 use super::draining::unless_draining;
 use super::holding::{Holding, holding};
 use super::mailbox;
 use super::release::release;
+use super::rivals::name_on_timeout;
 use super::taking::{Otherwise, request_key};
 use super::tenure::{Tenure, tenure_methods};
 use crate::api::call::{BoxFuture, Caller, due_method, timeout_method};
@@ -213,7 +215,11 @@ impl Campaign {
 
     pub(super) fn run(self, otherwise: Otherwise) -> BoxFuture<Option<Holding>> {
         Box::pin(async move {
-            request_key(self.caller.begin(), self.tenure, ELECTIONS, self.name, self.value?, otherwise).await
+            let (call, name) = (self.caller.begin(), self.name.clone());
+            let waits_here = otherwise == Otherwise::Wait && !self.tenure.is_delegated;
+            let request =
+                pin!(request_key(call.clone(), self.tenure, ELECTIONS, self.name, self.value?, otherwise));
+            name_on_timeout(&call, (ELECTIONS, &name), waits_here, request).await
         })
     }
 

@@ -56,13 +56,8 @@ impl Holding {
         self
     }
 
-    /// Not part of the API: lets a leadership of `election` that has a TTL receive calls as its [messages](Self::messages).
-    #[doc(hidden)]
-    pub fn accept_calls(&mut self, election: &str) -> Result<(), Error> {
-        if self.inbox.is_none() && self.session.id().has_ttl() {
-            self.inbox = Some(super::mailbox::open(election, self)?);
-        }
-        Ok(())
+    pub(super) fn inbox(&mut self) -> &mut Option<Inbox> {
+        &mut self.inbox
     }
 
     /// Returns the fencing token, which increases with each holder.

@@ -8,6 +8,7 @@ use super::holding::{Holding, holding};
 use super::lock_listing::{list_holders, list_sharers};
 use super::release::release;
 use super::request::{MaxHolders, Request};
+use super::rivals::name_on_timeout;
 use super::taking::{Otherwise, request};
 use super::tenure::{Latch, Tenure, tenure_methods};
 use crate::api::call::{BoxFuture, Caller, due_method, timeout_method};
@@ -227,7 +228,15 @@ impl Lock {
             self.tenure.line_up(&call, &claim);
             let (call, tenure) = (&call, &self.tenure);
             let own = Request { call, tenure, name: &self.name, holder, max_holders, otherwise };
-            request(call, tenure, (LOCKS, &self.name), otherwise, pin!(own.acquire())).await
+            let attempts = pin!(own.acquire());
+            let request = pin!(request(call, tenure, &claim, otherwise, attempts));
+            name_on_timeout(
+                call,
+                (LOCKS, &self.name),
+                otherwise == Otherwise::Wait && !tenure.is_delegated,
+                request,
+            )
+            .await
         })
     }
 

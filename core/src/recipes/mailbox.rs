@@ -52,8 +52,19 @@ pub(super) fn find(call: Call, election: String, leader: Found) -> BoxFuture<Opt
     })
 }
 
+impl Holding {
+    /// Not part of the API: lets a leadership of `election` that has a TTL receive calls as its messages.
+    #[doc(hidden)]
+    pub fn accept_calls(&mut self, election: &str) -> Result<(), Error> {
+        if self.session().id().has_ttl() && self.inbox().is_none() {
+            *self.inbox() = Some(open(election, self)?);
+        }
+        Ok(())
+    }
+}
+
 /// Keeps a mailbox open until the leadership is lost, or the result is dropped.
-pub(super) fn open(election: &str, leadership: &Holding) -> Result<Inbox, Error> {
+fn open(election: &str, leadership: &Holding) -> Result<Inbox, Error> {
     let (cluster, (readers, waiting)) = (leadership.session().cluster(), mpsc::unbounded());
     let task = Box::pin(keep_open(cluster.clone(), election.into(), leadership.token(), waiting));
     let task = Box::pin(select(leadership.lost(), task).map(drop));

@@ -14,7 +14,7 @@ use super::marked::{gate, place};
 use crate::api::call::Call;
 use crate::api::{Consistency, Listed};
 use crate::codec::display;
-use crate::types::{Bucket, Class, Error, Key, KeyId, LOCKS, Subject, Value};
+use crate::types::{Bucket, Class, Error, Key, KeyId, LOCKS, Value};
 
 /// How long before a request's deadline its rivals are looked up, at most.
 const LOOKUP_LEAD: Duration = Duration::from_secs(1);
@@ -48,14 +48,15 @@ pub(super) async fn describe(call: &Call, bucket: &'static str, name: &str) -> O
     Some(text)
 }
 
-/// Runs a request that waits for a claim, and names the holders if it times out. They are looked up shortly before the
-/// deadline, so that the error is not late.
+/// Runs a request for a claim. If it `waits_here`, rather than for a remote client, its timeout names the holders. They
+/// are looked up shortly before the deadline, so that the error is not late.
 pub(super) async fn name_on_timeout(
     call: &Call,
     (bucket, name): (&'static str, &str),
+    waits_here: bool,
     request: Pin<&mut (dyn Future<Output = Result<Option<Holding>, Error>> + Send)>,
 ) -> Result<Option<Holding>, Error> {
-    let Some(due) = call.due.at() else { return request.await };
+    let Some(due) = call.due.at().filter(|_| waits_here) else { return request.await };
     let mut holders = None;
     let lookup = Box::pin(async {
         let lead = LOOKUP_LEAD.min(due.saturating_sub(call.cluster.now()) / 2);
@@ -70,6 +71,6 @@ pub(super) async fn name_on_timeout(
     };
     result.map_err(|error| {
         let Some((holders, key)) = holders.zip(Key::new(name).ok()) else { return error };
-        error.about(|| Subject::of(&KeyId::new(Bucket::system(bucket), key)).held_by(&holders))
+        error.about(|| KeyId::new(Bucket::system(bucket), key).subject().held_by(&holders))
     })
 }

@@ -5,16 +5,15 @@ use std::pin::{Pin, pin};
 use std::sync::PoisonError;
 use std::task::Poll;
 
+use futures::StreamExt;
 use futures::future::{Either, select};
-use futures::{StreamExt, TryFutureExt};
 
 use super::holding::{Holding, Opened, Try, wait_for};
-use super::rivals;
 use super::stealing::Thief;
 use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Found, Put};
-use crate::types::{Bucket, Effect, Error, Key, KeyId, LOCKS, Subject, Value};
+use crate::types::{Bucket, Effect, Error, Key, KeyId, LOCKS, Value};
 use crate::wire::{Op, Turn};
 
 /// What to do if someone else holds the lock.
@@ -28,26 +27,8 @@ pub enum Otherwise {
     Steal,
 }
 
-/// Runs the `attempts` of a request for the claim `name` in a system bucket. A timeout names the claim and its holders.
+/// Runs the `attempts` of a request for `claim`, and sets the effect and the subject of their failure.
 pub(super) async fn request(
-    call: &Call,
-    tenure: &Tenure,
-    (bucket, name): (&'static str, &str),
-    otherwise: Otherwise,
-    attempts: Pin<&mut (dyn Future<Output = Result<Option<Holding>, Error>> + Send)>,
-) -> Result<Option<Holding>, Error> {
-    let claim = KeyId::new(Bucket::system(bucket), Key::new(name)?);
-    let naming = |error: Error| error.about(|| Subject::of(&claim));
-    let request = pin!(announce_and_try(call, tenure, &claim, otherwise, attempts).map_err(naming));
-    // The timeout of a remote client's request is no error.
-    match otherwise == Otherwise::Wait && !tenure.is_delegated {
-        true => rivals::name_on_timeout(call, (bucket, name), request).await,
-        false => request.await,
-    }
-}
-
-/// Runs the `attempts`, and sets the effect of their failure.
-async fn announce_and_try(
     call: &Call,
     tenure: &Tenure,
     claim: &KeyId,
@@ -56,13 +37,14 @@ async fn announce_and_try(
 ) -> Result<Option<Holding>, Error> {
     // A thief may have ended sessions before it failed.
     let failed = |error: Error, effect| {
-        error.with_effect(if otherwise == Otherwise::Steal { Effect::Unknown } else { effect })
+        let effect = if otherwise == Otherwise::Steal { Effect::Unknown } else { effect };
+        error.with_effect(effect).about(|| claim.subject())
     };
     let harmless = |error| failed(error, Effect::None);
     // A client that polls should not leave an intent's row with each try.
     let polls = otherwise == Otherwise::GiveUp && tenure.needs_intent();
     if tenure.ttl_session()?.is_some_and(|session| polls && !session.state().ended) {
-        let held = call.state(Op::Get { id: claim.clone() }).await?.found;
+        let held = call.state(Op::Get { id: claim.clone() }).await.map_err(harmless)?.found;
         if held.is_some_and(|held| held.owner().is_some()) {
             return Ok(None);
         }
@@ -108,7 +90,7 @@ pub(super) async fn request_key(
     tenure.line_up(&call, &claim);
     let attempts =
         pin!(async { take_in(bucket, &call, &tenure, key, put, otherwise).await.map(Try::granted) });
-    request(&call, &tenure, (bucket, &name), otherwise, attempts).await
+    request(&call, &tenure, &claim, otherwise, attempts).await
 }
 
 /// Acquires a claim that consists of `key` in a system bucket, with `put`.

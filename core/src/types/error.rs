@@ -1,8 +1,7 @@
 //! The errors that calls return.
 
 use std::fmt;
-
-use super::Subject;
+use std::sync::Arc;
 
 /// Whether a call that timed out may still have taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +24,32 @@ impl fmt::Display for Effect {
                 "the call may still take effect, so a repeated set, update or erase can apply twice"
             }
         })
+    }
+}
+
+/// The key, lock, election or name that a failed call was about, such as `lock "printer"`. It can be empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Subject(Option<Arc<String>>);
+
+impl Subject {
+    pub(crate) fn new(text: String) -> Self {
+        Self(Some(Arc::new(text)))
+    }
+
+    pub(crate) fn held_by(&self, holders: &str) -> Self {
+        Self::new(format!("{}, held by {holders}", self.as_str()))
+    }
+
+    /// Returns the text, whose control characters are escaped.
+    pub fn as_str(&self) -> &str {
+        self.0.as_deref().map_or("", String::as_str)
+    }
+}
+
+/// Displays the end of an error's message: the subject in parentheses, or nothing.
+impl fmt::Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.as_ref().map_or(Ok(()), |text| write!(f, " ({text})"))
     }
 }
 
@@ -167,6 +192,10 @@ impl Error {
     /// Returns `true` for [`Error::Undecodable`].
     pub fn is_undecodable(&self) -> bool {
         matches!(self, Self::Undecodable { .. })
+    }
+
+    pub(crate) fn too_large(what: &str, size: usize, limit: usize) -> Self {
+        Self::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 }
     }
 
     pub(crate) fn undecodable(what: fmt::Arguments<'_>) -> Self {

@@ -7,13 +7,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::key_bytes::KeyBytes;
-use super::value::too_large;
-use super::{Error, Generation};
+use super::{Error, Generation, MAX_KEY, MAX_VALUE};
 use crate::codec::{
     Form, Head, Hex, Malformed, Quoted, Reader, Sink, Wire, Writer, canonical, deserialize, is_canonical,
     wire_struct,
 };
-use crate::settings::{MAX_KEY, MAX_VALUE};
 
 /// A key: any CBOR data item, held in core deterministic encoding (RFC 8949 §4.2.1).
 ///
@@ -41,7 +39,7 @@ impl Key {
     pub fn new<T: Serialize + ?Sized>(key: &T) -> Result<Self, Error> {
         let mut sink = Sink::new(64, MAX_VALUE);
         ciborium::into_writer(key, &mut sink).map_err(|error| Error::unwritable("key", error))?;
-        let bytes = sink.finish().map_err(|size| too_large("key", size, MAX_KEY))?;
+        let bytes = sink.finish().map_err(|size| Error::too_large("key", size, MAX_KEY))?;
         if is_canonical(&bytes) { Ok(Self(bytes.into())) } else { Self::from_cbor(&bytes) }
     }
 

@@ -2,6 +2,10 @@
 
 use crate::codec::{wire_enum, wire_struct};
 
+/// The largest key and value that any cluster allows, in bytes.
+pub(crate) const MAX_KEY: usize = 7 << 10;
+pub(crate) const MAX_VALUE: usize = 32 << 20;
+
 /// The lowest quota that can be set, in bytes. The cluster's own rows may take half, and a lock with its session needs
 /// much of the rest.
 pub(crate) const MIN_QUOTA: u64 = 4_000;

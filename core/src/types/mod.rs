@@ -38,7 +38,7 @@ pub use counters::Counters;
 pub(crate) use ended::{
     ENDED, Ended, NONCES_LAST, Span, first_perishable, is_page, page_key, page_of, page_on,
 };
-pub use error::{Effect, Error};
+pub use error::{Effect, Error, Subject};
 pub use health::{Comparison, Health};
 pub(crate) use horizon::Horizon;
 pub use identity::{ClusterId, Incarnation, NodeId, RequestId, StoreId};
@@ -46,8 +46,8 @@ pub use key::{Bucket, Key, KeyId, Register};
 pub(crate) use key::{CLAIMS, ELECTIONS, SESSIONS, fnv_of};
 pub(crate) use lease::{ENDS, each_once};
 pub use lease::{Lease, SessionId};
-pub(crate) use limits::MIN_QUOTA;
 pub use limits::{Capacity, Finding, Limits, Severity};
+pub(crate) use limits::{MAX_KEY, MAX_VALUE, MIN_QUOTA};
 pub(crate) use line::{Class, CounterUse, LOCKS};
 pub use lock_status::{LockMode, LockStatus};
 pub use manager::Manager;
@@ -67,7 +67,6 @@ pub use session::{Grant, Loss, SessionState};
 pub use status::{SeatState, SeatStatus, Status, Usage};
 pub use store_status::Gathered;
 pub(crate) use store_status::StoreStatus;
-pub use subject::Subject;
 pub use ttl::SessionInfo;
 pub(crate) use ttl::{INTENT_BUCKET, INTENT_PREFIX, TTLS};
 pub use value::{Entry, Stamp, Value};

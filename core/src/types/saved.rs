@@ -3,7 +3,6 @@
 
 use super::{Entry, Epoch, Generation, KeyId, Lease, NextRoster, SESSIONS, SessionId};
 use crate::codec::wire_struct;
-use crate::rules::Rules;
 
 /// The upper half of the number of every backup that has the keys with a TTL. A seat of 0.1.2 leaves those out, and
 /// draws all 64 bits at random.
@@ -44,7 +43,7 @@ impl SavedKey {
 
     /// The number by which a seat names a new backup.
     pub(crate) fn backup_number(random: u64) -> u64 {
-        if Rules::of_thread().backups_keep_ttl_keys() { HAS_TTL_KEYS << 32 | random >> 32 } else { random }
+        HAS_TTL_KEYS << 32 | random >> 32
     }
 
     /// Whether the backup with this number has the keys with a TTL.
@@ -82,8 +81,7 @@ impl SavedKey {
             Some(session) => session.is_of_key(entry, is_in_use),
             None => Self::keeps(id, entry),
         };
-        let has_no_session = || entry.leases.iter().all(|lease| lease.session().is_none());
-        match is_kept && (Rules::of_thread().backups_keep_ttl_keys() || has_no_session()) {
+        match is_kept {
             true => Some(Self { id: id.clone(), generation, entry: Some(entry.clone()) }),
             false => Self::vacant(id, generation.next()),
         }

@@ -6,12 +6,11 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{Error, Lease, RequestId};
+use super::{Error, Lease, MAX_VALUE, RequestId};
 use crate::codec::{
     Form, Malformed, Readable, Reader, Sink, Wire, Writer, deserialize, well_formed, wire_struct,
     with_keys_as_in,
 };
-use crate::settings::MAX_VALUE;
 
 /// Shared bytes without a weak count, which would take memory for every stored key.
 type Bytes = triomphe::Arc<[u8]>;
@@ -47,7 +46,7 @@ impl Value {
         let mut sink = Sink::new(128, MAX_VALUE);
         ciborium::into_writer(&Readable::new(value), &mut sink)
             .map_err(|error| Error::unwritable("value", error))?;
-        Ok(Self::plain(&sink.finish().map_err(|size| too_large("value", size, MAX_VALUE))?))
+        Ok(Self::plain(&sink.finish().map_err(|size| Error::too_large("value", size, MAX_VALUE))?))
     }
 
     /// Encodes the value with which an update replaces `stored`.
@@ -110,10 +109,6 @@ impl Value {
         item.write(&mut bytes);
         Self::plain(bytes.written())
     }
-}
-
-pub(super) fn too_large(what: &str, size: usize, limit: usize) -> Error {
-    Error::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 }
 }
 
 impl fmt::Debug for Value {

@@ -155,7 +155,11 @@ export function read(method, options, names, kinds = {}) {
   return all;
 }
 
-/** Refuses options that contradict each other, or that need another. */
+/**
+ * Refuses options that contradict each other, or that need another.
+ *
+ * @param {Record<string, any>} options
+ */
 function checkCombination({ changeTtl, ttl, boundTo, boundToBucket, mutable, erasable, consistent, local, ...lock }) {
   const { steal, ifAvailable, limit, mode } = lock;
   if (changeTtl && ttl === undefined) throw invalid("options.changeTtl: give the new ttl too");

@@ -36,6 +36,7 @@ const ahead = new WeakMap();
 
 /** Names the lock of a request that has timed out, and its holders. */
 function lockOf(request) {
+  /** @type {any[][]} */
   const [holders] = split((ahead.get(request) ?? []).filter(({ over }) => !over.aborted));
   const names = holders.map(({ by, session }) => (by === true ? `the session ${session}` : quoted(by)));
   return named("lock", request.name) + (names.length > 0 ? `, held by ${names.join(", ")}` : "");

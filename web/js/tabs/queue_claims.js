@@ -22,7 +22,7 @@ import { startClaim } from "../member/tenure.js";
 export async function openClaim(tab, tenure, signals) {
   const name = `paxoskv/queue/${randomHex(16)}`;
   /** @type {Parameters<typeof startClaim>[2]} */
-  const prepare = (core) => core.campaign(name, encode(0), Infinity, false);
+  const prepare = (core) => core.campaign(name, encode(0), Infinity, false, false);
   const holding = await startClaim(tab, tenure, prepare, Infinity, signals);
   return { holding, claim: { name, generation: holding.token() } };
 }

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use super::findings::settings::Announced;
 use crate::replica::runtime::{Adopted, Context};
-use crate::settings::{MAX_FRAME, MAX_KEY, MAX_VALUE, Settings};
+use crate::settings::{MAX_FRAME, Settings};
 use crate::sorted::Map;
 use crate::transport::LinkId;
-use crate::types::Limits;
+use crate::types::{Limits, MAX_KEY, MAX_VALUE};
 
 /// The largest value that an observer with the default frame adopts. A link's default queue holds two of them.
 const MAX_QUEUED_VALUE: usize = 8 << 20;

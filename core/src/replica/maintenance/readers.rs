@@ -10,7 +10,7 @@ use crate::replica::client;
 use crate::replica::registers::{Cut, Records, Table};
 use crate::replica::runtime::{Context, Event, Origin, Page, Timer};
 use crate::replica::time::constants::readers::{IDLE_AFTER, NEXT_PAGE};
-use crate::types::{Error, KeyId};
+use crate::types::{Error, KeyId, Lease};
 use crate::wire::Outcome;
 
 /// A further backup replaces the one that was read least recently.
@@ -67,7 +67,8 @@ impl Reader {
         let Some((cut, (origin, after))) = cut.zip(self.pending.clone()) else { return };
         self.last_read = cx.now;
         let (mut keys, mut page, mut more) = (Vec::new(), Page::new(&cx.settings), false);
-        for (visited, (id, key)) in records.saved_keys(cut, &after, &table.leases).enumerate() {
+        let is_in_use = |lease: &Lease| table.leases.among(&(lease.clone()..=lease.clone())).next().is_some();
+        for (visited, (id, key)) in records.saved_keys(cut, &after, is_in_use).enumerate() {
             let is_full = key.as_ref().is_some_and(|key| !page.add(id.bytes(), key.entry.as_ref()));
             keys.extend(key.filter(|_| !is_full));
             more = is_full || visited == MAX_VISITED;

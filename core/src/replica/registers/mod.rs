@@ -320,7 +320,8 @@ impl Registers {
 
     /// Fixes a view of all keys for a backup, and returns its number.
     pub(crate) fn cut(&mut self, cx: &mut Context) -> u64 {
-        let (number, records) = (SavedKey::backup_number(cx.random.number()), &mut self.table.records);
+        let (random, records) = (cx.random.number(), &mut self.table.records);
+        let number = if cx.rules.backups_keep_ttl_keys() { SavedKey::backup_number(random) } else { random };
         let unfinished = self.undecided.slots(&self.attempts).filter(|_| cx.rules.backups_apply_tombstones());
         let erased = unfinished.filter_map(|slot| records.get(slot)?.held().newest_learned()?.erased_lease());
         let change =

@@ -16,7 +16,7 @@ pub(crate) fn lock(cluster: &Cluster, options: &str, script: &str) -> Shell {
 fn assert_held(cluster: &Cluster) {
     until("a rival that reaches a quorum", || {
         let rival = lock(cluster, "door --timeout 1s", "true").end();
-        rival.failed(4).contains("wait longer").then_some(())
+        rival.failed(4).contains("held by").then_some(())
     });
 }
 

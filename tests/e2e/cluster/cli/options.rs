@@ -157,7 +157,10 @@ fn refuses_options_without_effect() {
         ("get k --wait --default d", "--default would have no effect"),
         ("lock l --conflict-exit-code 9 -- true", "it needs --timeout"),
         ("ticket --for 1h --cluster other", "--cluster would have no effect"),
-        ("node --memory --peers 127.0.0.1:1 --libp2p-listen /ip4/127.0.0.1/tcp/0", "multiaddrs as --peers"),
+        (
+            "node --memory --peers 127.0.0.1:1 --libp2p-listen /ip4/127.0.0.1/tcp/0 --log warn",
+            "multiaddrs as --peers",
+        ),
         ("PAXOSKV_TTL=5s set k v", "use --ttl"),
         ("PAXOSKV_TTL=5s put k v", "use --until"),
         ("paxoskv_bukcet=b put k v", "did you mean PAXOSKV_BUCKET?"),

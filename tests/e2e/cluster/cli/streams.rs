@@ -160,7 +160,7 @@ fn reads_or_refuses_empty_numeric_and_crlf_variables() {
     assert!(put(&["PAXOSKV_JSON=perhaps"]).failed(2).contains("--json"));
     // A switch that is off is in the way of nothing. It ends by the last option.
     let node = ["node", "1", "--data", &data, "--listen", "nowhere"];
-    assert!(with(&["PAXOSKV_MEMORY=0"], &node).failed(1).contains("nowhere"));
+    assert!(with(&["PAXOSKV_MEMORY=0"], &node).ended_by_error().contains("nowhere"));
 }
 
 #[test]

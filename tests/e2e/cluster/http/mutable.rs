@@ -57,7 +57,8 @@ fn swaps_and_erases_report_the_current_version() {
     let [one, two] = &[1, 2].map(|seat| cluster.address(seat));
     let (put, delete) = ("PUT /v1/kv/k?bucket=b", "DELETE /v1/kv/k?bucket=b");
     for (request, tags) in [(put, r#""0.0""#), (put, "*"), (delete, r#""0.0""#), (delete, "*")] {
-        assert_eq!(if_match(one, request, tags, "a").is(412).json()["code"], "Absent");
+        let body = if request == put { "a" } else { "" };
+        assert_eq!(if_match(one, request, tags, body).is(412).json()["code"], "Absent");
     }
     assert_eq!(plain(one, &format!("{put}&mutable"), "a").is(200).header("etag"), Some(r#""0.0""#));
     assert_eq!(plain(two, &format!("{put}&mutable"), "x").is(200).json()["won"], false);

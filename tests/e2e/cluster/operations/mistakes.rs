@@ -92,8 +92,7 @@ fn the_size_matters_only_at_bootstrap() {
     cluster.stop(5, Signal::SIGTERM);
     cluster.start(5).seats(true, 5);
     let put = cluster.run(2, &["put", "key", "1", "--cluster-size=3"]);
-    assert_eq!((put.status, put.line()), (Some(0), "1"));
-    assert!(put.err.concat().contains("--cluster-size"), "{put:?}");
+    assert_eq!(put.done().line(), "1");
 }
 
 #[test]

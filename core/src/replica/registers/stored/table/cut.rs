@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::held::Held;
-use super::leases::Leases;
+use crate::rules::Rules;
 use crate::sorted::Set;
 use crate::types::{Bucket, Entry, Generation, Key, KeyId, Lease, SavedKey};
 
@@ -88,7 +88,7 @@ impl Cut {
         &'a self,
         after: &'a KeyId,
         current: impl Iterator<Item = (&'a KeyId, &'a Held, u64)>,
-        leases: &'a Leases,
+        is_in_use: impl Fn(&Lease) -> bool,
         has_ended: impl Fn(&Lease) -> bool,
     ) -> impl Iterator<Item = (&'a KeyId, Option<SavedKey>)> {
         let mut kept = self.kept.range(after.clone()..).filter(move |(id, _)| *id != after).peekable();
@@ -104,7 +104,7 @@ impl Cut {
                     (id, (change <= self.change).then(|| state_of(held)))
                 }
             };
-            Some((id, state.and_then(|state| self.saved(id, state, leases, &has_ended))))
+            Some((id, state.and_then(|state| self.saved(id, state, &is_in_use, &has_ended))))
         })
     }
 
@@ -112,7 +112,7 @@ impl Cut {
         &self,
         id: &KeyId,
         (generation, entry): State,
-        leases: &Leases,
+        is_in_use: impl Fn(&Lease) -> bool,
         has_ended: impl Fn(&Lease) -> bool,
     ) -> Option<SavedKey> {
         if id.is_system() && *id == SavedKey::floor_id() {
@@ -122,12 +122,13 @@ impl Cut {
             self.erased.contains(lease) || has_ended(lease) && !self.ended_later.contains(lease)
         };
         // A lease that an entry has lost since the cut is in `ended_later`.
-        let was_in_use = |lease: &Lease| {
-            self.ended_later.contains(lease)
-                || leases.among(&(lease.clone()..=lease.clone())).next().is_some()
-        };
+        let was_in_use = |lease: &Lease| self.ended_later.contains(lease) || is_in_use(lease);
+        let is_omitted =
+            |lease: &Lease| lease.session().is_some() && !Rules::of_thread().backups_keep_ttl_keys();
         let vacant = match &entry {
-            Some(entry) if entry.leases.iter().any(was_over) => generation.next(),
+            Some(entry) if entry.leases.iter().any(|lease| was_over(lease) || is_omitted(lease)) => {
+                generation.next()
+            }
             Some(entry) if !entry.is_tombstone() => return SavedKey::new(id, generation, entry, &was_in_use),
             _ => generation,
         };

@@ -5,7 +5,6 @@ use super::changes::Changes;
 use super::cut::Cut;
 use super::held::Held;
 use super::index::Index;
-use super::leases::Leases;
 use super::marks::Marks;
 use super::order::{Order, Selection};
 use super::slab::Slab;
@@ -495,14 +494,17 @@ impl Records {
         &'a self,
         cut: &'a Cut,
         after: &'a KeyId,
-        leases: &'a Leases,
+        is_in_use: impl Fn(&Lease) -> bool,
     ) -> impl Iterator<Item = (&'a KeyId, Option<SavedKey>)> {
         let records = self
             .keys_from(after.clone())
             .filter_map(move |(id, slot)| self.get(slot).filter(|_| id != after));
-        cut.merge(after, records.map(|record| (&record.id, &record.held, record.change)), leases, |lease| {
-            self.has_ended(lease)
-        })
+        cut.merge(
+            after,
+            records.map(|record| (&record.id, &record.held, record.change)),
+            is_in_use,
+            |lease| self.has_ended(lease),
+        )
     }
 
     /// Makes the backups in progress ignore the end of a lease, unless that is already learned.
