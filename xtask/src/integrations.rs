@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::run::{all_errors, command, root, run};
+use crate::history;
+use crate::run::{all_errors, command, root, run, target};
 use crate::tools::{self, etcd, setup};
 
 /// Their pins are independent of those in `tests/e2e/requirements.txt`, so they have an environment of their own.
@@ -32,13 +33,20 @@ pub(crate) fn check() -> Result<(), String> {
     ])
 }
 
-/// One test of each package's lock.
+/// One test of each package's lock, with today's packages and with those of the previous release.
 pub(crate) fn sample(program: &Path) -> Result<(), String> {
     let tests = [
         "test_tooz.py::test_expired_member_loses_its_lock_and_joins_again",
         "test_patroni_store.py::test_late_renewal_and_challenger_cannot_both_win",
     ];
-    test(program, &tests)
+    let previous = target().join("history/integrations");
+    history::extract(history::PREVIOUS, &previous)?;
+    let packages = ["tooz", "patroni"].map(|package| previous.join("integrations").join(package));
+    let packages = std::env::join_paths(packages).map_err(|error| error.to_string())?;
+    all_errors([
+        test(program, &tests),
+        run(pytest(&previous, program)?.env("PYTHONPATH", packages).args(tests)),
+    ])
 }
 
 pub(crate) fn tooz(program: &Path) -> Result<(), String> {

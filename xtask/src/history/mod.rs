@@ -109,7 +109,11 @@ fn tag_version(manifest: &str, tag: &str) -> Result<String, String> {
 }
 
 /// Extracts the files of a commit into a directory.
-pub(crate) fn extract(commit: &str, directory: &Path) -> Result<(), String> {
+///
+/// # Errors
+///
+/// The clone lacks the commit, or the directory cannot be written.
+pub fn extract(commit: &str, directory: &Path) -> Result<(), String> {
     let archive = directory.with_extension("tar");
     fs::create_dir_all(directory).map_err(failed(directory))?;
     run(git().args(["archive", "--output"]).arg(&archive).arg(commit))

@@ -107,7 +107,7 @@ fn end_to_end() -> Vec<Part> {
             .needs(NAMESPACES)
             .needs(&[SCRIPTS])
             .after(&["build/package"]),
-        python("e2e/python", || integrations::sample(&nextest::program())),
+        python("e2e/python", || integrations::sample(&nextest::program())).needs(&[Commit(PREVIOUS)]),
         Part::new("wasm/bindings", || wasm::bindings(wasm::CHROME))
             .needs(WASM_IN_BROWSERS)
             .after(&["build/bindings"]),

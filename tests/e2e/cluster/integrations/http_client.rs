@@ -7,24 +7,31 @@ use paxoskv_harness::tls::Authority;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
-fn start(scenario: &str, cluster: &Cluster, mut given: Json) -> Shell {
+const TODAY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+
+fn start(tree: &Path, scenario: &str, cluster: &Cluster, mut given: Json) -> Shell {
     let node =
         |seat| json!({ "url": format!("http://{}", cluster.address(seat)), "pid": cluster.node(seat).id() });
     given["nodes"] = json!([1, 2, 3].map(node));
     given["directory"] = json!(cluster.folder());
     let trust = format!("NODE_EXTRA_CA_CERTS={}", given["ca"].as_str().unwrap_or_default());
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster/integrations/http_client/main.mjs");
-    let arguments = [&trust, "node", "--experimental-websocket", script, scenario, &given.to_string()];
+    let script = tree.join("tests/e2e/cluster/integrations/http_client/main.mjs").display().to_string();
+    let arguments = [&trust, "node", "--experimental-websocket", &script, scenario, &given.to_string()];
     Shell::start_by(&instead(Path::new("env")), &arguments)
 }
 
 pub(crate) fn play(scenario: &str, cluster: &Cluster) {
-    start(scenario, cluster, json!({})).end().done();
+    play_from(Path::new(TODAY), scenario, cluster);
+}
+
+/// Takes the scenario and the client from a source tree.
+pub(crate) fn play_from(tree: &Path, scenario: &str, cluster: &Cluster) {
+    start(tree, scenario, cluster, json!({})).end().done();
 }
 
 /// Plays a scenario that prints commands such as `stop 2`, and answers each with a line.
 fn direct(scenario: &str, mut cluster: Cluster, given: Json) {
-    let mut script = start(scenario, &cluster, given);
+    let mut script = start(Path::new(TODAY), scenario, &cluster, given);
     let [backup, data] = ["backup", "restored"].map(|name| cluster.folder().join(name).display().to_string());
     for at in 0.. {
         match script.prints(at).split_once(' ').map(|(verb, seat)| (verb, seat.parse().unwrap())) {

@@ -1,5 +1,6 @@
 //! Today's nodes beside those of the previous release.
 
+mod clients;
 mod copies;
 pub(crate) mod instances;
 mod marked;
