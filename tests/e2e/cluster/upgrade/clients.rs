@@ -11,7 +11,7 @@ fn the_previous_http_client_works() {
     let directory = TempDir::new().unwrap();
     let tree = directory.path().join("previous");
     history::extract(history::PREVIOUS, &tree).unwrap();
-    for scenario in ["keys", "sessions"] {
+    for scenario in ["keys", "lostGrants"] {
         play_from(&tree, scenario, &Cluster::up(&[]));
     }
 }
