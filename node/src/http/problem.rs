@@ -131,9 +131,9 @@ impl Problem {
         }
     }
 
-    /// Starts the detail with a subject such as `lock "printer"`, unless it has that.
+    /// Starts the detail with a subject such as `lock "printer"`, unless it has that, as a pass's refusal does.
     pub(super) fn naming(self, subject: &str) -> Self {
-        match self.detail.contains(subject) {
+        match self.status == StatusCode::FORBIDDEN || self.detail.contains(subject) {
             true => self,
             false => Self { detail: format!("{subject:.200}: {}", self.detail), ..self },
         }

@@ -166,8 +166,8 @@ fn long_values_fit_and_the_status_follows_the_seats() {
         assert!(!colours.contains(&colour()), "{text}");
         colours.push(colour());
     }
-    tab.shows("#keys-count", "may be outdated");
-    tab.shows("#sessions-note", "may be outdated");
+    tab.shows("#keys-count", "1 key, which may be outdated");
+    tab.shows("#sessions-note", "This list may be outdated");
     cluster.kill(1);
     tab.shows("#quorum", "no response");
     cluster.start_all();
