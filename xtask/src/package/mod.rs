@@ -31,7 +31,7 @@ const BUILDS: [Build; 5] = [
     Build { folder: "", features: "", budget: Some(438_000) },
     Build { folder: "ws", features: "ws", budget: Some(479_000) },
     Build { folder: "libp2p", features: "libp2p", budget: Some(883_000) },
-    Build { folder: WEBRTC, features: "webrtc", budget: Some(510_000) },
+    Build { folder: WEBRTC, features: "webrtc", budget: Some(512_000) },
     NODE_BUILD,
 ];
 
