@@ -8,7 +8,7 @@ async fn announce(
     name: &str,
     address: SocketAddr,
 ) -> Result<(Registration, PrefixMap<SocketAddr>), Error> {
-    let registration = cluster.register_key(format!("alive/{name}"), address.to_string()).await?;
+    let registration = cluster.register_key(format!("alive/{name}"), address).await?;
     Ok((registration, cluster.watch_map("alive/").await?))
 }
 
